@@ -1,0 +1,147 @@
+"""Needs Pillow, pydicom and nibabel."""
+
+import gzip
+import io
+import json
+import struct
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import nibabel
+import numpy as np
+import PIL.Image
+import pydicom
+from numpy.testing import assert_allclose, assert_array_equal
+
+sys.path.insert(0, str(Path(__file__).parents[2]))
+
+from fedactors.networks.images import Image, ImageError, decode, read_image
+
+GREY = (np.arange(48).reshape(6, 8) * 5).astype(np.uint8)
+RED = np.stack([GREY, 0 * GREY, 0 * GREY], -1)
+VOLUME = np.arange(192).reshape(4, 6, 8).astype(np.int16)
+
+
+def write_picture(values, kind="PNG", mode=None):
+    file = io.BytesIO()
+    picture = PIL.Image.fromarray(values)
+    (picture.convert(mode) if mode else picture).save(file, kind, quality=95)
+    return file.getvalue()
+
+
+def write_dicom(values, interpretation="MONOCHROME2", **attributes):
+    dataset = pydicom.Dataset()
+    dataset.SOPClassUID = pydicom.uid.SecondaryCaptureImageStorage
+    dataset.set_pixel_data(np.ascontiguousarray(values), interpretation, 8 * values.itemsize)
+    dataset.update(attributes)
+    file = io.BytesIO()
+    dataset.save_as(file, enforce_file_format=True)
+    return file.getvalue()
+
+
+def write_series(order):
+    axial = [1, 0, 0, 0, 1, 0]
+    return [write_dicom(VOLUME[z], ImagePositionPatient=[0, 0, 3 * z], ImageOrientationPatient=axial) for z in order]
+
+
+def write_nifti(values, directions=(-1, -1, 1), kind=nibabel.Nifti1Image):
+    return kind(values.T, np.diag([*directions, 1.0])).to_bytes()
+
+
+FORMATS = {
+    "PNG": write_picture(GREY),
+    "16 bits": write_picture(GREY.astype(np.uint16) * 257),
+    "palette": write_picture(GREY, mode="P"),
+    "alpha": write_picture(np.stack([np.full_like(GREY, 255), GREY], -1)),
+    "RGB": write_picture(GREY, mode="RGB"),
+    "JPEG": write_picture(GREY, "JPEG"),
+    "CMYK": write_picture(GREY, "JPEG", "CMYK"),
+    "DICOM": write_dicom(GREY),
+    "MONOCHROME1": write_dicom(255 - GREY, "MONOCHROME1"),
+    "NIfTI": write_nifti(GREY),
+    "NIfTI-2": write_nifti(GREY, kind=nibabel.Nifti2Image),
+    "gzip": gzip.compress(write_nifti(GREY[::-1, ::-1], (1, 1, 1))),
+}
+
+
+class ImageTests(unittest.TestCase):
+    def test_all_formats_give_the_same_pixels(self):
+        for name, file in FORMATS.items():
+            for channels in (1, 3):
+                with self.subTest(name):
+                    assert_allclose(decode([file], (channels, 6, 8)), [GREY / 255] * channels, atol=0.01)
+
+    def test_a_truncated_file_is_an_error(self):
+        for name, file in FORMATS.items():
+            for length in (0, len(file) // 2, len(file) - 6):
+                with self.subTest(name, length=length):
+                    self.assertRaises(ImageError, decode, [file[:length]], (1, 6, 8))
+
+    def test_colours_keep_their_order_or_become_their_luma(self):
+        for file in (write_picture(RED), write_dicom(RED, "RGB")):
+            assert_allclose(decode([file], (3, 6, 8)), RED.transpose(2, 0, 1) / 255, atol=1e-6)
+            assert_allclose(decode([file], (1, 6, 8))[0], 0.299 * GREY / 255, atol=1e-6)
+
+    def test_a_window_applies_to_rescaled_values(self):
+        nifti = nibabel.Nifti1Image(VOLUME.T, np.diag([-1, -1, 1, 1]))
+        nifti.header.set_slope_inter(2, -100)
+        for file in (write_dicom(VOLUME, RescaleSlope=2, RescaleIntercept=-100), nifti.to_bytes()):
+            assert_allclose(decode([file], (1, 4, 6, 8), (0, 100))[0], (VOLUME / 50 - 1).clip(0, 1), atol=1e-6)
+
+    def test_a_volume_has_one_orientation_however_it_is_stored(self):
+        sagittal = [
+            write_dicom(VOLUME[::-1, :, x], ImagePositionPatient=[x, 0, 0], ImageOrientationPatient=[0, 1, 0, 0, 0, -1])
+            for x in range(8)
+        ]
+        numbered = [write_dicom(VOLUME[z], InstanceNumber=z + 1) for z in (3, 1, 0, 2)]
+        flipped = [write_nifti(VOLUME[::-1, :, ::-1], (1, -1, -3))]
+        for files in (write_series([2, 0, 3, 1]), sagittal, numbered, flipped):
+            assert_allclose(decode(files, (1, 4, 6, 8))[0], VOLUME / 191, atol=1e-6)
+
+    def test_a_resized_mask_stays_on_its_image(self):
+        inside = (VOLUME % 11 > 5).astype(np.uint8)
+        image = decode([write_dicom(inside * 255)], (1, 7, 4, 13))
+        for label in (1, 4, 255):
+            assert_array_equal(decode([write_nifti(inside * label)], (1, 7, 4, 13), is_mask=True), image >= 0.5)
+
+    def test_the_labels_of_a_mask_become_its_channels(self):
+        assert_array_equal(decode([write_picture(GREY % 3)], (2, 6, 8), is_mask=True), [GREY % 3 == 1, GREY % 3 == 2])
+
+    def test_a_doubtful_or_huge_file_is_refused(self):
+        huge = nibabel.Nifti1Header()
+        huge.set_data_shape((2000, 2000, 2000))
+        for reason, files, shape in [
+            ("lacks a slice", write_series([0, 1, 3]), (1, 4, 6, 8)),
+            ("several", [write_dicom(GREY, SeriesInstanceUID=uid) for uid in ("1.2", "1.3")], (1, 4, 6, 8)),
+            ("a volume", [write_nifti(VOLUME)], (1, 6, 8)),
+            ("single slice", [FORMATS["PNG"]], (1, 4, 6, 8)),
+            ("channels", [write_picture(RED)], (2, 6, 8)),
+            ("not finite", [write_nifti(GREY * np.nan)], (1, 6, 8)),
+            ("not a PNG", [write_picture(GREY, "TIFF")], (1, 6, 8)),
+            ("too large", [gzip.compress(huge.binaryblock)], (1, 4, 6, 8)),
+            ("too large", [write_dicom(GREY, NumberOfFrames=10**9)], (1, 4, 6, 8)),
+            ("too large", [write_picture(np.zeros((8200, 8200), bool))], (1, 6, 8)),
+        ]:
+            with self.subTest(reason):
+                self.assertRaisesRegex(ImageError, reason, decode, files, shape)
+
+    def test_the_researcher_reads_the_bits_that_a_node_gets_after_a_damaged_file(self):
+        series = write_series(range(4))
+        requests = b""
+        for files in ([series[0][:-9]], series):
+            sizes = [len(file) for file in files]
+            text = json.dumps({"type": "read", "shape": [3, 2, 5, 5], "window": None, "mask": False, "sizes": sizes})
+            requests += struct.pack("<II", len(text), sum(sizes)) + text.encode() + b"".join(files)
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, file in zip("dacb", series):
+            (folder / name).write_bytes(file)
+
+        command = [sys.executable, "-m", "fedactors.networks.images"]
+        done = subprocess.run(command, input=requests, capture_output=True, cwd=Path(__file__).parents[2], check=True)
+
+        self.assertIn(b"damaged", done.stdout)
+        self.assertTrue(done.stdout.endswith(read_image(folder, Image("file", (3, 2, 5, 5))).tobytes()))
+        self.assertEqual(done.stderr, b"")
