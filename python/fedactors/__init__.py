@@ -31,14 +31,19 @@ from . import safetensors, torch
 from ._command import JobError, unlock
 from ._patients import Patient
 from ._program import Program, Stopped
+from ._networks import read_image
 from ._results import JobWarning, Report, Result
 from ._studies import (
-    Simulation, Study, amend, datasets, dictionary, dossier, mock, propose, simulation, study, write_study,
+    Simulation, Study, amend, datasets, dictionary, dossier, mock, propose, simulation, study, terms, write_network,
+    write_study,
 )
 from ._task import Task
 from ._version import VERSION as __version__
+from .networks._inputs import Image, Mask
 
 __all__ = [
+    # For networks.
+    "Image", "Mask", "read_image", "terms", "write_network",
     # For researchers.
     "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets", "dictionary",
     "dossier", "mock", "propose", "simulation", "study", "unlock", "write_study",

@@ -12,6 +12,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 import numpy as np
 
 from . import _passphrases, _server
+from .networks._inputs import Image, Mask
 
 PathLike = Union[str, "os.PathLike[str]"]
 
@@ -108,6 +109,8 @@ def _simplify(value: Any) -> Any:
         return dict(value)
     if isinstance(value, range) or hasattr(value, "tolist"):  # NumPy and pandas
         return np.asarray(value).tolist()
+    if isinstance(value, (Image, Mask)):
+        raise TypeError("An Image or a Mask needs a network. Give a torch.nn.Module as the model.")
     raise TypeError(f"A setting cannot be a {type(value).__name__}. Give a text, a number, a list or a dict.")
 
 

@@ -12,8 +12,10 @@ import warnings
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Callable, Literal, Mapping, Optional, Sequence
 
+import numpy as np
+
 from . import _frames
-from ._command import JobError, PathLike, call
+from ._command import JobError, PathLike, call, locate
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -212,17 +214,32 @@ class Result:
             raise ValueError(f"This result has no covariance. Its methods say: {self.methods}")
         return pd.DataFrame(self.json["covariance"], index=self.params.index, columns=self.params.index, dtype=float)
 
-    def predict(self, frame: Optional[pd.DataFrame] = None, which: Literal["mean", "linear"] = "mean") -> pd.Series:
+    def state_dict(self) -> dict[str, Any]:
+        """The weights of a trained network, for its module's ``load_state_dict``."""
+        self._require("network", (self.json.get("model") or {}).get("network"))
+        from .networks.file import read_state_dict
+
+        return read_state_dict(self.folder / "model.safetensors")
+
+    def predict(
+        self, frame: Optional[pd.DataFrame] = None, which: Literal["mean", "linear"] = "mean",
+        *, files: Optional[PathLike] = None,
+    ) -> Any:
         """Applies the model on this machine. A row with a missing value gets NaN from a regression.
 
         A model of classes gives the most probable class. For a model of your own script, this call runs that script.
+        The answer is a Series. For a mask, it is an array with each row's probability of each pixel.
 
         :param frame: The new patients. Default: those of the simulation.
         :param which: ``mean`` is the risk, the count or the number. For a Cox model, it is the hazard relative to a
             patient whose terms are all 0. ``linear`` is the linear predictor of a regression.
+        :param files: The folder of the patients' images. Default: that of the simulation, or the current one.
         :raises JobError: the result has no model, or the patients do not fit it.
         """
-        columns = self._predict(frame)
+        columns = self._predict(frame, files)
+        if "mask" in columns and which == "mean":
+            pixels = [np.frombuffer(base64.b64decode(cell), "<f4") for cell in columns["mask"]]
+            return np.reshape(pixels, (-1, *self.json["model"]["network"]["mask"]["shape"]))
         name = {"mean": "response", "linear": "link"}.get(which)
         if name not in columns:
             raise ValueError(
@@ -231,12 +248,12 @@ class Result:
             )
         return columns[name].rename(None)
 
-    def predict_proba(self, frame: Optional[pd.DataFrame] = None) -> pd.DataFrame:
+    def predict_proba(self, frame: Optional[pd.DataFrame] = None, *, files: Optional[PathLike] = None) -> pd.DataFrame:
         """As ``predict``, but with a column for the probability of each class or label of a trained model.
 
         A Cox model has a column for each of its job's ``times``, with the risk of the event until then.
         """
-        columns = self._predict(frame).filter(regex="^p:")
+        columns = self._predict(frame, files).filter(regex="^p:")
         if columns.columns.empty:
             raise ValueError("This model has no classes or times. For a yes or no, predict() gives the probability.")
         return columns.rename(columns=lambda name: name[len("p:"):])
@@ -268,11 +285,13 @@ class Result:
         parts.append(f"<details><summary>Methods</summary>{html.escape(self.methods)}</details>")
         return "\n".join(parts)
 
-    def _predict(self, frame: Optional[pd.DataFrame]) -> pd.DataFrame:
+    def _predict(self, frame: Optional[pd.DataFrame], files: Optional[PathLike]) -> pd.DataFrame:
         frame = self._patients if frame is None else frame
         if frame is None:
             raise ValueError("The patients stay at their hospitals. Give a DataFrame with your own.")
         request = {**self._shared, "job": self.job, "folder": self.folder, "frame": _frames.encode(frame)}
+        if files is not None:
+            request["files"] = locate(files)
         return _frames.decode(call("notebook", "predict", request=request)).set_axis(frame.index)
 
     def _to_reference(self) -> Any:

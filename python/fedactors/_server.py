@@ -145,6 +145,8 @@ def _make_environment() -> dict[str, str]:
         root = os.path.dirname(os.path.realpath(dotnet))
         if os.path.isdir(os.path.join(root, "host", "fxr")):
             environment.setdefault("DOTNET_ROOT", root)
+    if sys.executable:
+        environment["FEDACTORS_PYTHON"] = sys.executable
     return environment
 
 

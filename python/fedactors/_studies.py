@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import os
 import re
+import tempfile
 import warnings
 from abc import ABC, abstractmethod
 from pathlib import Path
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence, Union
 
 import numpy as np
 
-from . import _frames
+from . import _frames, _networks
 from ._command import PathLike, call, locate
 from ._results import JobWarning, Report, Result, _find_caller
 
@@ -26,6 +27,8 @@ Settings = Union[Mapping[str, Any], PathLike]
 class Analyses(ABC):
     """The calls that a simulation and a study share. Each takes further keys of a job as arguments, with ``_`` for
     ``-``. Each raises ``JobError`` if the job is refused or fails, and gives a ``JobWarning`` for each warning."""
+
+    _folder: str
 
     def glm(self, formula: str, family: str = "gaussian", **keys: Any) -> Result:
         """Fits a regression. The formula is that of R.
@@ -53,13 +56,13 @@ class Analyses(ABC):
         """Describes these columns, also for each value of ``by``. Default: all columns."""
         return self._ask({"analysis": "describe", "inputs": inputs, "by": by}, keys)
 
-    def train(
-        self, target: Any, model: Union[str, Mapping[str, Any]] = "logistic-regression", **keys: Any
-    ) -> Result:
+    def train(self, target: Any, model: Any = "logistic-regression", **keys: Any) -> Result:
         """Trains a model that predicts ``target``, and tests it on held-out patients.
 
-        :param target: A column, or a formula such as ``"died ~ arm * age"``.
-        :param model: A kind such as ``softmax`` or ``cox``, or the job's whole section ``model``.
+        :param target: A column, a ``Mask``, or a formula such as ``"died ~ arm * age"``.
+        :param model: A kind such as ``softmax`` or ``cox``, the job's whole section ``model``, or a
+            ``torch.nn.Module``. A module needs ``inputs``, and takes ``loss``, ``augment`` and ``environment``: see
+            docs/networks.md. The module itself does not change.
         """
         section = {"kind": model} if isinstance(model, str) else model
         key = "formula" if isinstance(target, str) and "~" in target else "target"
@@ -72,7 +75,14 @@ class Analyses(ABC):
 
     def run(self, job: Settings) -> Result:
         """Runs any job. Its name follows from its content, so the same call costs nothing a second time."""
-        return self._run(_keep(job))
+        return self._run(_keep(_networks.store(job, self._describe, self._folder)))
+
+    def terms(self, inputs: _networks.Inputs) -> list[str]:
+        """Names the columns of the tensor that a network gets for those inputs that are no images."""
+        return list(self._describe(_networks.select(None, inputs))["terms"])
+
+    @abstractmethod
+    def _describe(self, job: Mapping[str, Any]) -> Any: ...
 
     @abstractmethod
     def _run(self, job: Any) -> Result: ...
@@ -92,6 +102,11 @@ class Simulation(Analyses):
         self._hospital = hospital
         self._patient = patient
         self._shared = shared
+        self._folder = shared["folder"]
+
+    def _describe(self, job: Mapping[str, Any]) -> Any:
+        frame = _frames.assign_roles(self._frame, self._hospital, self._patient)
+        return call("notebook", "terms", request={"job": job, "frame": _frames.encode(frame), **self._shared})
 
     def _run(self, job: Any) -> Result:
         frame = _frames.assign_roles(self._frame, self._hospital, self._patient)
@@ -128,6 +143,9 @@ class Study(Analyses):
     def _run(self, job: Any) -> Result:
         return Result(self._call("run", job=job), job, self.run)
 
+    def _describe(self, job: Mapping[str, Any]) -> Any:
+        return self._call("terms", job=job)
+
     def _call(self, command: str, **keys: Any) -> Any:
         request = {"study": self.name, "folder": self._folder, **keys}
         return call("notebook", command, request=request, identity=self._identity)
@@ -141,6 +159,7 @@ def simulation(
     hospital: str = "hospital",
     patient: Optional[str] = None,
     *,
+    files: Optional[PathLike] = None,
     dictionary: Optional[Settings] = None,
     variables: Optional[Mapping[str, Any]] = None,
     populations: Optional[Mapping[str, Any]] = None,
@@ -152,12 +171,14 @@ def simulation(
         status with several causes need an order: ``pd.Categorical(column, values, ordered=True)``.
     :param hospital: The column that names each row's hospital.
     :param patient: The column that says which rows are one person. Default: ``patient``, or else each row is one.
+    :param files: The folder in which a column of files names its paths. Default: the current folder.
     :param dictionary: A dict amends the draft from the frame: ``{"bmi": {"step": 0.1}}``. A file replaces it.
     :param variables: As in a study: ``{"old": {"is": "age >= 80", "label": "80 years or older"}}``.
     :param populations: As in a study: ``{"women": {"where": "sex == 'F'"}}``.
     :param out: Each result gets a folder below this one.
     """
     shared = {"dictionary": _keep(dictionary), "variables": variables, "populations": populations}
+    shared["files"] = None if files is None else locate(files)
     return Simulation(frame, hospital, patient, {**shared, "folder": locate(out)})
 
 
@@ -174,7 +195,8 @@ def propose(plan: Settings, identity: Optional[PathLike] = None, *, out: PathLik
     """Signs a study, and sends it to the data officers. The same plan again changes nothing.
 
     :param plan: The keys of hocon/study.conf. ``people`` defaults to you. ``jobs`` is a list of jobs, or a dict that
-        names them. The result of a simulation stands for its job, also where another job takes its model.
+        names them. The result of a simulation stands for its job, also where another job takes its model. A job
+        with a network is a dict with the arguments of ``train``.
     """
     return _send_plan(plan, None, identity, out)
 
@@ -216,6 +238,22 @@ def dossier(
     return Path(call("study", "dossier", locate(plan), "--out", locate(file), *option)["file"])
 
 
+def terms(inputs: _networks.Inputs, dictionary: Settings) -> list[str]:
+    """As ``Study.terms``, from a dictionary alone."""
+    return list(_describe_with(dictionary)(_networks.select(None, inputs))["terms"])
+
+
+def write_network(
+    file: PathLike, target: Any, model: Any, inputs: _networks.Inputs, dictionary: Settings,
+    loss: Any = None, augment: Any = None,
+) -> Path:
+    """Writes the file for a job file's ``model { kind = torch, file = NAME }``. See ``train`` for the arguments."""
+    job = {"target": target, "model": model, "inputs": inputs, "loss": loss, "augment": augment}
+    path = Path(locate(file))
+    _networks.write(path, _networks.export_job(job, _describe_with(dictionary)))
+    return path
+
+
 def datasets(identity: Optional[PathLike] = None) -> pd.DataFrame:
     """Lists the hospitals' datasets. A dataset with different dictionaries has a row for each."""
     import pandas as pd
@@ -242,7 +280,16 @@ def mock(dictionary: Settings, patients: int = 1000, hospitals: Union[int, Seque
     return _frames.decode(call("notebook", "mock", *size, request={"dictionary": _keep(dictionary)}))
 
 
+def _describe_with(
+    dictionary: Optional[Settings], plan: Optional[Mapping[str, Any]] = None, identity: Optional[PathLike] = None
+) -> _networks.Describe:
+    request = {"dictionary": _keep(dictionary), "study": None if plan is None else {**plan, "jobs": None}}
+    return lambda job: call("notebook", "terms", request={**request, "job": job}, identity=identity)
+
+
 def _send_plan(plan: Settings, reason: Optional[str], identity: Optional[PathLike], out: PathLike) -> Study:
+    if isinstance(plan, Mapping):
+        plan = _networks.store_planned(plan, _describe_with(None, plan, identity), locate(out))
     request = {"study": plan if isinstance(plan, Mapping) else locate(plan), "reason": reason}
     return Study(call("notebook", "propose", request=request, identity=identity)["study"], identity, out)
 
@@ -250,8 +297,10 @@ def _send_plan(plan: Settings, reason: Optional[str], identity: Optional[PathLik
 def _write_plan(plan: Any, target: Mapping[str, str], dictionary: Any, identity: Optional[PathLike]) -> Path:
     if not isinstance(plan, Mapping):
         raise TypeError("This plan is a file already.")
-    request = {"study": plan, "dictionary": _keep(dictionary), **target}
-    return Path(call("notebook", "write", request=request, identity=identity)["file"])
+    with tempfile.TemporaryDirectory() as folder:
+        stored = _networks.store_planned(plan, _describe_with(dictionary, plan, identity), folder)
+        request = {"study": stored, "dictionary": _keep(dictionary), **target}
+        return Path(call("notebook", "write", request=request, identity=identity)["file"])
 
 
 def _keep(settings: Any) -> Any:

@@ -10,16 +10,13 @@ import io
 import itertools
 import logging
 import math
-import os
 import warnings
 from dataclasses import dataclass
-from pathlib import Path
-from typing import Any, Optional, Sequence, Union
+from typing import Any, Optional, Sequence
 
 import numpy as np
 
 from ._frames import serve
-from ._inputs import Image, Mask
 
 MAX_PIXELS = 2**26  # of one slice
 MAX_VALUES = 2**28  # of all slices and channels
@@ -42,18 +39,6 @@ class _Scan:
     is_colour: bool = False
     is_inverted: bool = False
     is_lossy: bool = False
-
-
-def read_image(path: Union[str, os.PathLike[str]], column: Union[Image, Mask]) -> np.ndarray:
-    """Returns the float32 array that a network gets for a file, or for a folder with a DICOM series.
-
-    :raises ValueError: a hospital would lose the row of this file.
-    """
-    if column.shape is None:
-        raise ValueError("Give the mask its shape, as in fa.Mask('mask', shape=(1, 64, 64)).")
-    files = sorted(Path(path).glob("[!.]*")) if Path(path).is_dir() else [Path(path)]
-    window = column.window if isinstance(column, Image) else None
-    return decode([file.read_bytes() for file in files], column.shape, window, isinstance(column, Mask))
 
 
 def decode(

@@ -18,7 +18,8 @@ from numpy.testing import assert_allclose, assert_array_equal
 
 sys.path.insert(0, str(Path(__file__).parents[2]))
 
-from fedactors.networks.images import Image, ImageError, decode, read_image
+from fedactors import Image, read_image
+from fedactors.networks.images import ImageError, decode
 
 GREY = (np.arange(48).reshape(6, 8) * 5).astype(np.uint8)
 RED = np.stack([GREY, 0 * GREY, 0 * GREY], -1)

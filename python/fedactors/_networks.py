@@ -1,0 +1,100 @@
+"""Turns a job with a ``torch.nn.Module`` into one that names a network file. docs/networks.md is the guide."""
+
+from __future__ import annotations
+
+import hashlib
+from pathlib import Path
+from typing import Any, Callable, Mapping, Sequence, Union
+
+import numpy as np
+
+from ._command import PathLike
+from .networks._inputs import Image, Mask
+from .safetensors import replaced
+
+Inputs = Union[str, Image, Sequence[Union[str, Image]]]
+
+Describe = Callable[[Mapping[str, Any]], Mapping[str, Any]]
+"""Sends a job to ``fedactors notebook terms``, which answers with its terms, its outcome and its classes."""
+
+
+def read_image(path: PathLike, column: Union[Image, Mask]) -> np.ndarray:
+    """Returns the float32 array that a network gets for a file, or for a folder with a DICOM series.
+
+    :raises ValueError: a hospital would lose the row of this file.
+    """
+    from .networks.images import decode  # a node runs that module as a program
+
+    if column.shape is None:
+        raise ValueError("Give the mask its shape, as in fa.Mask('mask', shape=(1, 64, 64)).")
+    files = sorted(Path(path).glob("[!.]*")) if Path(path).is_dir() else [Path(path)]
+    window = column.window if isinstance(column, Image) else None
+    return decode([file.read_bytes() for file in files], column.shape, window, isinstance(column, Mask))
+
+
+def is_module(model: Any) -> bool:
+    """Needs no import of PyTorch."""
+    return callable(model) and hasattr(model, "named_parameters")
+
+
+def outline(target: Any, inputs: Inputs) -> dict[str, Any]:
+    """Returns the keys of a job file that name these columns."""
+    columns = [one.column if isinstance(one, Image) else one for one in _to_list(inputs)]
+    return {"target": target.column if isinstance(target, Mask) else target, "inputs": columns}
+
+
+def export_job(job: Mapping[str, Any], describe: Describe) -> bytes:
+    """Returns the network file of a job whose model is a module."""
+    from .networks.export import export
+
+    target = job.get("target")
+    inputs = _to_list(job.get("inputs", []))
+    if target is None or not inputs:
+        raise TypeError("A network needs a target and a list of inputs, and takes no formula.")
+    mask = target if isinstance(target, Mask) else None
+    columns = describe({**{key: job.get(key) for key in ("dictionary", "variables")}, **select(target, inputs)})
+    return export(
+        job["model"], images=[one for one in inputs if isinstance(one, Image)], terms=columns["terms"],
+        outcome="mask" if mask else columns["outcome"], classes=len(columns["classes"]), mask=mask,
+        loss=job.get("loss"), augment=job.get("augment"),
+    )
+
+
+def select(target: Any, inputs: Inputs) -> dict[str, Any]:
+    """As ``outline``, without images and masks."""
+    others = [one for one in _to_list(inputs) if not isinstance(one, Image)]
+    return {"target": None if isinstance(target, Mask) else target, "inputs": others}
+
+
+def store(job: Any, describe: Describe, folder: str) -> Any:
+    """Exports a job's module into a file below the folder. Any other job stays as it is."""
+    if not isinstance(job, Mapping) or not is_module(job.get("model")):
+        return job
+    content = export_job(job, describe)
+    path = Path(folder, "networks", f"{hashlib.sha256(content).hexdigest()[:16]}.safetensors")
+    write(path, content)
+    keys = {key: value for key, value in job.items() if key not in ("loss", "augment", "environment")}
+    model = {"kind": "torch", "file": str(path)}
+    if "environment" in job:
+        model["environment"] = job["environment"]
+    return {**keys, **outline(job["target"], job["inputs"]), "model": model}
+
+
+def store_planned(plan: Mapping[str, Any], describe: Describe, folder: str) -> Mapping[str, Any]:
+    """As ``store``, for each job of a study's plan."""
+    jobs = plan.get("jobs")
+    if isinstance(jobs, Mapping):
+        return {**plan, "jobs": {name: store(job, describe, folder) for name, job in jobs.items()}}
+    if isinstance(jobs, (list, tuple)):
+        return {**plan, "jobs": [store(job, describe, folder) for job in jobs]}
+    return plan
+
+
+def write(path: Path, content: bytes) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with replaced(path) as file:
+        file.write(content)
+
+
+def _to_list(inputs: Inputs) -> list[Union[str, Image]]:
+    return [inputs] if isinstance(inputs, (str, Image)) else list(inputs)
