@@ -52,7 +52,11 @@ def export_job(job: Mapping[str, Any], describe: Describe) -> bytes:
     if target is None or not inputs:
         raise TypeError("A network needs a target and a list of inputs, and takes no formula.")
     mask = target if isinstance(target, Mask) else None
-    columns = describe({**{key: job.get(key) for key in ("dictionary", "variables")}, **select(target, inputs)})
+    section = target if isinstance(target, Mapping) else {"column": target}
+    columns = describe(
+        {"dictionary": job.get("dictionary"), "variables": job.get("variables"), **select(section["column"], inputs)})
+    if "classes" in section:
+        columns = {**columns, "outcome": "class", "classes": section["classes"]}
     return export(
         job["model"], images=[one for one in inputs if isinstance(one, Image)], terms=columns["terms"],
         outcome="mask" if mask else columns["outcome"], classes=len(columns["classes"]), mask=mask,

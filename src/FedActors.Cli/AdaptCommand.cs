@@ -59,6 +59,9 @@ internal static class AdaptCommand
     private static TrainedModel ReadModel(string path)
     {
         var model = ResultFolder.ReadModel(path);
+        if (model.Model.IsNetwork)
+            throw new FaultException(new Fault(AnalysisFaults.TrainerMissing, "FedActors cannot adapt a network.", path,
+                "Load its weights into your module, and fine-tune that in PyTorch: see docs/networks.md."));
         if (model.Facts.Program is not { } program)
             return model;
         throw new FaultException(new Fault(AnalysisFaults.TrainerMissing,

@@ -105,9 +105,14 @@ internal static class DataCommands
             var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
             var given = parsed.GetValue(data) ?? [];
             var page = parsed.GetValue(report);
-            var images = page is null ? [] : Array.FindAll(given, Directory.Exists);
+            if (page is not null && model.Facts.Network?.Mask is not null)
+                throw new FaultException(new Fault(InputFaults.Usage, "The page cannot show masks.", report.Name,
+                    "Leave out the option. --out FILE.csv also writes the masks."));
+            var images = page is null && model.Design.Files.IsEmpty ? [] : Array.FindAll(given, Directory.Exists);
             var files = Array.FindAll(given, name => !images.Contains(name));
             var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
+            if (model.Model.IsNetwork)
+                source = source with { Folders = ListFolders(images, files) };
             var patients = new NewPatients(model, source, files, readsTarget: page is not null, cancel);
             if (page is not null)
             {
@@ -124,6 +129,8 @@ internal static class DataCommands
                 patients.WriteCsv(path);
                 terminal.ProgressText.WriteLine($"{patients.Table.Rows:#,0} rows and their predictions are in {path}.");
             }
+            if (patients.Network is { Masks: [_, ..] } network)
+                terminal.Notes([$"A prediction is the mask's share of all pixels. {WriteMasks(network, path)}"]);
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(Document(model, patients));
             else if (path is null)
@@ -131,6 +138,15 @@ internal static class DataCommands
             return Task.CompletedTask;
         });
         return command;
+    }
+
+    private static string WriteMasks(NetworkPredictor network, string? table)
+    {
+        if (table is null)
+            return "To get the masks too, add --out FILE.csv.";
+        var path = Path.ChangeExtension(table, ".masks.npy");
+        network.WriteMasks(path);
+        return $"The probabilities of all pixels are in {path}.";
     }
 
     private static string Document(TrainedModel model, NewPatients patients)

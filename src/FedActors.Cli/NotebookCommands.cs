@@ -35,7 +35,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/python-and-r.md.")
     {
         CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
-        CreateServe(),
+        CreateTerms(), CreateServe(),
     };
 
     private CommandWithExample CreateServe()
@@ -140,6 +140,25 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
             return await new NotebookStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancel);
+        });
+    }
+
+    private CommandWithExample CreateTerms()
+    {
+        var command = Begin("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancel) =>
+        {
+            var terms = new NotebookTerms(request);
+            if (request.Frame is not null)
+                return terms.Describe(SimulatedFrame.DeclareColumns(terms.Request, cancel));
+            if (request.Dictionary is not null)
+            {
+                var plan = request.Study is null ? null : new StudyDraft(request.Study, person: null).WithoutJobs;
+                return terms.Describe(plan ?? request.ReadVocabulary(), request.ReadDictionary().Entries);
+            }
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            return await new NotebookStudy(endpoint, Progress).DescribeAsync(terms, cancel);
         });
     }
 

@@ -51,6 +51,12 @@ public sealed class JobFile
     /// <summary>The weights that the job brings; null if it names no file with weights.</summary>
     public GlobalModel? Start => _reader.Own.Weights;
 
+    /// <inheritdoc cref="OwnSettingsReader.Network"/>
+    public NetworkDescription? Network => _reader.Own.Network;
+
+    /// <summary>The graphs and frozen weights of the <see cref="Network"/>; empty if the job has none.</summary>
+    public ReadOnlyMemory<byte> Graph => Read().Terms.FindFile(AttachedFile.Network)?.Content ?? default;
+
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
     public ModelFacts? FinishedModel => _reader.Own.Finished?.Model.Facts;
 

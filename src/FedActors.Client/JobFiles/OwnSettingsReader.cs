@@ -16,9 +16,10 @@ namespace FedActors.Client.JobFiles;
 /// record. This class adds the few types that have a form of their own, or that name a file.</summary>
 internal sealed class OwnSettingsReader
 {
-    private const string StartKey = "start";
+    private const string StartKey = "start", FileKey = "file";
 
     private readonly SettingReader _records;
+    private bool _startsFromJob;
 
     public OwnSettingsReader(SettingReader records)
     {
@@ -49,10 +50,14 @@ internal sealed class OwnSettingsReader
     /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
     public string? Program { get; private set; }
 
+    /// <summary>The network that the job trains or tests; null if it has none.</summary>
+    public NetworkDescription? Network { get; private set; }
+
     /// <param name="job">Receives the faults.</param>
     /// <returns>A record of <see cref="AnalysisKind.SettingsType"/>.</returns>
     public object Read(AnalysisKind analysis, HoconReader job)
     {
+        _startsFromJob = job.Has(JobSource.StartKey);
         _records.ListChoices = analysis.ListChoices;
         var settings = _records.Read(analysis.SettingsType, job);
         return Finished?.AddTo(settings, job.Section("model")) ?? settings;
@@ -78,8 +83,39 @@ internal sealed class OwnSettingsReader
         if (section.Keys.Contains(ModelFolder.Key) && section.Has(ModelFolder.Key))
             section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
                 ModelFolder.Key, "Set analysis = validate. To train a model further, write start-from.");
+        if (model is ModelSettings { Kind: ModelKind.Torch } network)
+            return ReadNetwork(network, section);
         Program = model.FindProgram();
         return Program is null ? model : ReadStart(section, (IStartSection)ReadProgramSettings(model, section));
+    }
+
+    private ModelSettings ReadNetwork(ModelSettings model, HoconReader section)
+    {
+        const string Fix = "Name the file that fedactors.write_network has written. See docs/networks.md.";
+        var path = Path.Combine(section.Folder, section.Text(FileKey));
+        if (section.Has("numbers") && model.Numbers != ElementType.Float32)
+            section.Report(InputFaults.NotAllowedTogether, "A network always has float32.", "numbers", "Remove it.");
+        if (section.IsFaulty(FileKey))
+            return model;
+        try
+        {
+            using var stream = File.OpenRead(path);
+            var file = NetworkFile.Read(stream);
+            Network = file.Description;
+            Attach(AttachedFile.Of(AttachedFile.Network, file.Graph));
+            if (!_startsFromJob)
+                Keep(SavedWeights.Of(file).Weights);
+            return file.AddTo(model);
+        }
+        catch (FormatException e)
+        {
+            section.Report(InputFaults.WrongType, e.Message, FileKey, Fix);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            section.Report(InputFaults.DataFileMissing, $"The network cannot be read: {path}.", FileKey, Fix);
+        }
+        return model;
     }
 
     private static IProgramSection ReadProgramSettings(IProgramSection model, HoconReader section) =>
@@ -117,6 +153,10 @@ internal sealed class OwnSettingsReader
         var earlier = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
         Finished = earlier is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, earlier);
         Program = Finished.Model.Facts?.Program?.Name;
+        Network = Finished.Model.Facts?.Network;
+        if (Network is not null)
+            Attach(earlier?.Terms.FindFile(AttachedFile.Network)
+                ?? AttachedFile.Of(AttachedFile.Network, Finished.Model.Graph));
         if (Finished.Model.Weights is { } weights)
             Keep(weights);
         return model;

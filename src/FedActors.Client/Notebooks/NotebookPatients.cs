@@ -34,7 +34,8 @@ public static class NotebookPatients
 
     /// <summary>The column <c>response</c>, with one prediction for each row. A regression also gives <c>link</c>.
     /// A model of classes or labels gives the probability of each, in a column such as <c>p:AML</c>. A Cox model
-    /// gives the risk until each of its times, in a column such as <c>p:60</c>.</summary>
+    /// gives the risk until each of its times, in a column such as <c>p:60</c>. A network that outlines gives
+    /// only <c>mask</c>.</summary>
     /// <param name="request">Its folder holds a result.</param>
     /// <exception cref="FaultException">FA-4008: the result predicts nothing. Or the patients do not fit it.
     /// </exception>
@@ -58,6 +59,8 @@ public static class NotebookPatients
         var isRegression = result.WeightsSha256 is null || model.Facts.Outcome == OutcomeKind.Survival;
         foreach (var note in isRegression ? patients.Doubts : patients.Notes)
             progress.Note(note);
+        if (patients.Network?.Masks is [_, ..] masks)
+            return [new("mask", [.. masks])];
         if (model.Facts.Outcome == OutcomeKind.Class)
             return [.. ListColumns(model.Facts, patients.Numbers)];
         var response = new NotebookColumn("response", patients.ListAnswers());

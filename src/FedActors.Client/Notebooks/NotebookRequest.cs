@@ -30,6 +30,9 @@ public sealed record NotebookRequest
     /// <summary>The patients of a simulation or a prediction.</summary>
     public DataFrame? Frame { get; init; }
 
+    /// <inheritdoc cref="DataFrame.Folder"/>
+    public string? Files { get; init; }
+
     /// <summary>In a simulation, it replaces the job's own. If the job has none, an object amends the draft. For
     /// <c>write</c>, it replaces the hospitals'.</summary>
     public JsonNode? Dictionary { get; init; }
@@ -95,7 +98,8 @@ public sealed record NotebookRequest
         _ => throw Refuse("A dictionary is a file, or has one entry for each column."),
     };
 
-    public DataFrame RequireFrame() => Frame ?? throw Refuse("The request has no data frame.");
+    public DataFrame RequireFrame() =>
+        Frame is null ? throw Refuse("The request has no data frame.") : Frame with { Folder = Files };
 
     internal static JobSource ReadJob(JsonNode? job) => job switch
     {

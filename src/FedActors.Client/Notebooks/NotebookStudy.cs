@@ -72,6 +72,15 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         return (StudyDetails)reply.Document;
     }
 
+    /// <summary>Answers for a study that the hub has, or for the plan of a new one.</summary>
+    public async Task<object> DescribeAsync(NotebookTerms terms, CancellationToken cancel)
+    {
+        var plan = terms.Request.Study is JsonValue name
+            ? (await _researcher.FetchStudyAsync($"{name}", cancel)).Plan
+            : new StudyDraft(terms.Request.Study, hub.RequirePerson().Name).WithoutJobs;
+        return terms.Describe(plan, await FetchColumnsAsync(plan, cancel));
+    }
+
     /// <summary>The dictionary that most hospitals have for a dataset, with the keys of its file.</summary>
     public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancel) =>
         DictionaryFile.Describe(await FetchColumnsAsync(new OperatorRequest.ShowDataset(name), cancel));

@@ -54,9 +54,10 @@ public sealed class StudyDraft
         var entries = CompileJobs(columns);
         var plan = AddJobs(entries);
         StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+        OutputFile.Write(folder, () => Directory.CreateDirectory(folder));
         var files = new Dictionary<string, string>();
         foreach (var (source, job) in entries)
-            files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job, plan);
+            files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job, plan, folder);
         files[StudyFileName] = WriteStudy(files.Keys);
         files[DictionaryFile.UsualName] =
             HoconWriter.Write(new JsonObject { [DictionaryFile.Key] = DictionaryFile.Describe(columns) });
@@ -87,7 +88,6 @@ public sealed class StudyDraft
             if (File.Exists(path) && File.ReadAllText(path) != text)
                 OutputFile.RequireNew(path);
         }
-        Directory.CreateDirectory(folder);
         foreach (var (path, text) in texts)
             File.WriteAllText(path, text);
     }
@@ -101,13 +101,22 @@ public sealed class StudyDraft
             text => StudyFile.ReadWithoutJobs(HoconFile.Parse(text, SettingsFile.Draft), SettingsFile.Draft));
     }
 
-    private static string WriteJob(JobSource source, CompiledJob job, StudyPlan plan)
+    private static string WriteJob(JobSource source, CompiledJob job, StudyPlan plan, string folder)
     {
         var keys = source.ListKeys();
         keys["name"] = job.Terms.Name;
         keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
-        return SettingsFile.Write("job", keys,
+        var written = SettingsFile.Write("job", keys,
             text => JobSubmission.Prepare(new JobSource(text, SettingsFile.Draft).Open(plan), plan));
+        if (keys["model"] is not JsonObject model || model["file"] is not { } network)
+            return written;
+
+        // The folder gets the network too. Its name follows from its content, so it replaces no other.
+        var content = File.ReadAllBytes($"{network}");
+        var name = $"{ContentName.Write("network", Digest.Of(content))}.safetensors";
+        OutputFile.Write(folder, () => File.WriteAllBytes(Path.Combine(folder, name), content));
+        model["file"] = name;
+        return HoconWriter.Write(new JsonObject { ["job"] = keys.DeepClone() });
     }
 
     private StudyPlan AddJobs(List<PlanCompiler.Entry> entries) =>

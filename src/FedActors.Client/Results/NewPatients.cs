@@ -43,6 +43,7 @@ public sealed class NewPatients
         _cancel = cancel;
         var inputs = model.Design.Columns;
         _needed = new(inputs.Select(input => input.Name), StringComparer.OrdinalIgnoreCase);
+        _needed.UnionWith(model.Design.Files);
         if (readsTarget)
             _needed.UnionWith(model.Design.Target.Columns);
 
@@ -68,9 +69,10 @@ public sealed class NewPatients
         if (!sources.Entries.IsEmpty)
             table = AddVariables(table, CheckWithoutRanges(table, sources, source));
         Table = model.Known(table);
-        Numbers = model.Predict(Table);
+        Network = model.Model.IsNetwork ? new NetworkPredictor(model, source.Folders) : null;
+        Numbers = Network?.Predict(Table, cancel) ?? model.Predict(Table);
         Risks = model.Baseline is { } baseline ? SplitRisks(baseline, Numbers) : [];
-        Doubts = [.. table.Notes, .. ListDoubts()];
+        Doubts = [.. table.Notes, .. ListDoubts(), .. Network?.Notes ?? []];
         Notes = [.. model.Notes, .. ListAdvice(table), .. Doubts];
     }
 
@@ -79,6 +81,9 @@ public sealed class NewPatients
 
     /// <summary>As <see cref="TrainedModel.Predict"/> gives them.</summary>
     public double[] Numbers { get; }
+
+    /// <summary>Has the predicted masks; null unless the model is a network.</summary>
+    public NetworkPredictor? Network { get; }
 
     /// <summary>Empty unless a Cox model predicts risks.</summary>
     public List<RisksUntil> Risks { get; }

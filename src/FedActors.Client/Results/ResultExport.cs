@@ -12,6 +12,9 @@ namespace FedActors.Client.Results;
 /// <param name="Weights">Null for a job without a model.</param>
 public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvidence Evidence)
 {
+    /// <summary>The graphs and frozen weights of a trained network; else empty.</summary>
+    public ReadOnlyMemory<byte> Graph { get; init; }
+
     /// <summary>Fetches a job's result from the hub, decrypts and checks it, and writes its files into a folder.
     /// </summary>
     /// <returns>If a hospital has replaced its data since, the result has a warning that no file of it has.</returns>
@@ -29,7 +32,14 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             weights = await OperatorClient.FetchWeightsAsync(hub, opened, download, cancel);
         }
         var study = (await OperatorClient.FetchStudyAsync(hub, opened.Evidence.Claim.Study.Plan.Name, cancel)).Shown;
-        new ResultExport(opened.Outcome.Result!, weights, opened.Evidence).Write(folder, progress);
+        var export = new ResultExport(opened.Outcome.Result!, weights, opened.Evidence);
+        var terms = opened.Evidence.Claim.Job.Job.Terms;
+        if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
+        {
+            var graph = await OperatorClient.FetchFileAsync(hub, terms.Study, network, cancel);
+            export = export with { Graph = graph.Memory };
+        }
+        export.Write(folder, progress);
         var outdated = FindOutdated(opened.Evidence, study);
         new ResultFolder(folder).MarkOutdated(outdated);
         if (ListUnheard(opened.Evidence, study) is [_, ..] unheard)
@@ -61,7 +71,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     public void Write(string folder, ProgressLog progress)
     {
         var files = new ResultFolder(folder);
-        files.WriteExport(JobResult.Parse(Result), Weights, Evidence);
+        files.WriteExport(JobResult.Parse(Result), Weights, Evidence, Graph);
 
         // Nobody signs the reason for a missing signature, so only the terminal shows it.
         var unsigned = Evidence.Answers.Where(answer => answer.Verdict == ResultVerdict.Unsigned).ToList();

@@ -68,8 +68,8 @@ public sealed class ResultFolder(string path)
     {
         Write("model.json", model.ToJson());
         Write("model.safetensors", model.WriteSafetensors);
-        // Only the program knows how to compute with its tensors.
-        if (model.Facts.Program is null)
+        // Only a program or the runner of networks can compute the other models.
+        if (model.Model.IsBuiltIn)
             Write("model.onnx", OnnxFile.Of(model));
     }
 
@@ -104,13 +104,15 @@ public sealed class ResultFolder(string path)
     /// <param name="weights">Null for a job without a model.</param>
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
     /// <param name="evidence">Names the data; null to leave that out.</param>
-    public void WriteExport(JobResult result, GlobalModel? weights, ResultEvidence? evidence = null)
+    /// <param name="graph">As <see cref="TrainedModel.Graph"/>. The result has its SHA-256.</param>
+    public void WriteExport(
+        JobResult result, GlobalModel? weights, ResultEvidence? evidence = null, ReadOnlyMemory<byte> graph = default)
     {
         var story = evidence is null ? DataStory.None : DataStory.None with { Attribution = DescribeOrigin(evidence) };
         ProtectSimulation();
         WriteResult(result);
         if (weights is not null)
-            WriteModel(TrainedModel.Read(result, weights));
+            WriteModel(TrainedModel.Read(result, weights) with { Graph = graph });
         WriteReport(new ReportView(result, story), evidence?.Claim.Study.Plan);
     }
 

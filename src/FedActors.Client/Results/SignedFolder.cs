@@ -52,13 +52,14 @@ public sealed class SignedFolder(string path)
         if (Digest.Of(bytes) != claim.Result)
             throw Changed(ResultFile, "The file is not the one that the hospitals signed.");
         var result = Read(ResultFile, _ => JobResult.Parse(bytes));
-        var weights = result.WeightsSha256 is null ? null : Read(WeightsFile, ReadWeights);
-        if (weights is not null && weights.Hash != claim.Model)
+        var saved = result.WeightsSha256 is null ? null : Read(WeightsFile, file => ReadWeights(file, result));
+        if (saved is not null && saved.Weights.Hash != claim.Model)
             throw Changed(WeightsFile, "The model is not the one that the hospitals signed.");
         var scratch = Directory.CreateTempSubdirectory("fedactors-verify-");
         try
         {
-            new ResultFolder(scratch.FullName).WriteExport(result, weights, signatures.Evidence);
+            new ResultFolder(scratch.FullName)
+                .WriteExport(result, saved?.Weights, signatures.Evidence, saved?.Graph ?? default);
             var expected = ListFiles(scratch.FullName);
             var present = ListFiles(path).Remove(SignatureFile.Name);
             var matching = expected.RemoveAll(name => !present.Contains(name));
@@ -82,11 +83,10 @@ public sealed class SignedFolder(string path)
         return [.. names.Order(StringComparer.Ordinal)];
     }
 
-    private static GlobalModel ReadWeights(string file)
+    private static SavedWeights ReadWeights(string file, JobResult result)
     {
         using var stream = File.OpenRead(file);
-        var (layout, numbers) = Safetensors.ReadAll(stream);
-        return GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
+        return SavedWeights.Read(stream, result.ModelFacts?.Network);
     }
 
     private static Digest HashFile(string file)

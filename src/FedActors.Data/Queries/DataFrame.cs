@@ -17,11 +17,14 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
 {
     private const string Where = "the data frame";
 
+    /// <summary>The folder in which a column of files names its paths; null for the current one.</summary>
+    public string? Folder { get; init; }
+
     /// <summary>A source that presents these rows.</summary>
     public PatientSource ToSource() => new(Query: "", Where)
     {
         Frame = this,
-        Folders = [Environment.CurrentDirectory],
+        Folders = [Folder ?? Environment.CurrentDirectory],
         MayQuote = true,
     };
 

@@ -28,7 +28,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     private const string Schema = "fedactors.model/3";
     private const string WeightsFile = "model.safetensors";
 
-    // The weights of a larger model, and of any model of a program, are only in model.safetensors.
+    // The weights of a larger model, of a network and of a program are only in model.safetensors.
     private const int MostWeightsInJson = 100_000;
 
     private static readonly JsonSerializerOptions Json = new()
@@ -37,6 +37,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         NewLine = "\n",
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
+
+    /// <summary>The <see cref="NetworkFile.Graph"/>; empty unless the model is a network.</summary>
+    public ReadOnlyMemory<byte> Graph { get; init; }
 
     /// <summary>Null unless a Cox model predicts risks.</summary>
     public BaselineHazard? Baseline => Model.Baseline;
@@ -91,6 +94,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             ["modelSha256"] = Sha256,
         };
         ModelJson.WriteKeysOfKind(Model, file);
+        if (Model.IsNetwork)
+            file["numbers"] = EnumText.Of(Model.Element);
         if (!Variables.Definitions.IsEmpty)
             file[KeptVariables.Key] = Variables.ToJson();
         if (Threshold is { } threshold)
@@ -141,14 +146,13 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
             var model = ModelJson.Read(json);
-            if (json["layout"] is null && model.Kind == ModelKind.External)
-            {
-                (var stored, weights) = ReadWeightsBeside(file);
-                model = model with { Tensors = stored.Lines, Element = stored.Element };
-            }
-            weights ??= HasWeightsInJson(model) ? ReadValues(json, model) : ReadWeightsBeside(file).Weights;
+            var saved = weights is null && !HasWeightsInJson(model) ? ReadWeightsBeside(file, model) : null;
+            if (saved is not null && !model.IsBuiltIn)
+                model = model with { Tensors = saved.Layout.Lines, Element = saved.Layout.Element };
+            weights ??= saved?.Weights ?? ReadValues(json, model);
             var trained = new TrainedModel((string)json["job"]!, model, weights, (string)json["modelSha256"]!)
             {
+                Graph = saved?.Graph ?? default,
                 Threshold = (double?)json["threshold"] ?? model.Design.Target.Share,
                 Warning = (string?)json["warning"],
                 Variables = KeptVariables.Read(json[KeptVariables.Key]),
@@ -167,7 +171,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     }
 
     private static bool HasWeightsInJson(ModelPlan model) =>
-        model.Kind != ModelKind.External && model.Layout.Length <= MostWeightsInJson;
+        model.IsBuiltIn && model.Layout.Length <= MostWeightsInJson;
 
     private JsonArray ListValues(ModelTensor tensor)
     {
@@ -181,11 +185,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         return GlobalModel.Of(values, element: model.Layout.Element);
     }
 
-    private static (ModelLayout Layout, GlobalModel Weights) ReadWeightsBeside(string file)
+    private static SavedWeights ReadWeightsBeside(string file, ModelPlan model)
     {
         using var stream = File.OpenRead(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
-        var (layout, bytes) = Safetensors.ReadAll(stream);
-        return (layout, GlobalModel.Own(bytes, Digest.Of(bytes), layout.Length, layout.Element));
+        return SavedWeights.Read(stream, model.Network);
     }
 
     private static IEnumerable<T> Numbers<T>(JsonNode? array) =>
@@ -227,9 +230,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// </summary>
     /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a program
     /// can apply this model.</exception>
-    public double[] Predict(Table table)
+    /// <param name="network">Computes the answers of a network for some records; null for any other model.</param>
+    public double[] Predict(Table table, Func<Records, double[]>? network = null)
     {
-        var answers = Apply(table, ModelCatalog.Create);
+        var answers = Apply(table, network ?? (records => Compute(ModelCatalog.Create(Model), records)));
         return Model.Outcome switch
         {
             OutcomeKind.Survival when Baseline is { } baseline => [.. answers.SelectMany(baseline.PredictRisks)],
@@ -245,19 +249,27 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     public double[] PredictLink(Table table)
     {
         var withoutLink = Model.Outcome == OutcomeKind.Binary ? OutcomeKind.Real : Model.Outcome;
-        var scores = Apply(table, plan => new LinearModel(withoutLink, plan.Features.Length));
+        var scores = Apply(table, records => Compute(new LinearModel(withoutLink, Model.Features.Length), records));
         var centre = Model.Outcome == OutcomeKind.Survival ? Design.PredictAtCentres(Parameters) : 0;
         return Array.ConvertAll(scores, score => centre + score);
     }
 
+    private double[] Compute(IModel model, Records records)
+    {
+        var answers = new double[records.Rows.Length * Model.Layout.Outputs];
+        model.Predict(Weights.Parameters, Design.TabulateInputs(records), answers);
+        return answers;
+    }
+
     // A row that lacks a value of a formula gets NaN.
-    private double[] Apply(Table table, Func<ModelPlan, IModel> create)
+    private double[] Apply(Table table, Func<Records, double[]> compute)
     {
         if (Model.Kind == ModelKind.External)
             throw new FaultException(new Fault(
                 AnalysisFaults.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
                 "model.json", "Load model.safetensors in that program."));
-        if (TableRules.FindMissing(Design.Columns.Select(input => input.Name), table) is { } missing)
+        var images = Model.Network?.Images.Select(image => image.Column) ?? [];
+        if (TableRules.FindMissing(Design.Columns.Select(input => input.Name).Concat(images), table) is { } missing)
             throw new FaultException(missing);
         if (TableRules.FindMismatch(Design.Columns, new TargetPlan(), table) is { } misfit)
             throw new FaultException(misfit with
@@ -271,10 +283,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         RequireKnownHospitals(table, rows);
         var records = Design.Matrix.Predictable.Keep(new Records(table, rows, rows));
         var outputs = Model.Layout.Outputs;
-        var found = new double[records.Rows.Length * outputs];
-        create(Model).Predict(Weights.Parameters, Design.TabulateInputs(records), found);
         double[] answers = [.. Enumerable.Repeat(double.NaN, table.Rows * outputs)];
-        foreach (var (row, own) in records.Rows.Zip(found.Chunk(outputs)))
+        foreach (var (row, own) in records.Rows.Zip(compute(records).Chunk(outputs)))
             own.CopyTo(answers, row * outputs);
         return answers;
     }
@@ -296,10 +306,23 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     }
 
     /// <summary>Writes <c>model.safetensors</c>, in the model's own number type.</summary>
-    public void WriteSafetensors(Stream file) => Safetensors.Write(file, Model.Layout, Weights.ParameterBytes().Span,
-        ("format", Schema), ("job", Job), ("kind", EnumText.Of(Model.Kind)), ("modelSha256", Sha256));
+    public void WriteSafetensors(Stream file)
+    {
+        var numbers = Weights.ParameterBytes().Span;
+        if (Model.IsNetwork)
+        {
+            file.Write(Graph.Span);
+            file.Write(numbers);
+            return;
+        }
+        Safetensors.Write(file, Model.Layout, numbers,
+            ("format", Schema), ("job", Job), ("kind", EnumText.Of(Model.Kind)), ("modelSha256", Sha256));
+    }
 
-    private string Formula => Model.Kind == ModelKind.External
-        ? $"the program {Model.Trainer} knows what the tensors in model.safetensors mean"
-        : ModelCatalog.Create(Model).Formula + (Design.Target.HasLogLink ? "; the prediction is exp(number)" : "");
+    private string Formula => Model.Kind switch
+    {
+        ModelKind.External => $"the program {Model.Trainer} knows what the tensors in model.safetensors mean",
+        ModelKind.Torch => "model.safetensors has the graph of the network, and its state_dict",
+        _ => ModelCatalog.Create(Model).Formula + (Design.Target.HasLogLink ? "; the prediction is exp(number)" : ""),
+    };
 }

@@ -63,6 +63,9 @@ public sealed class WantedTraining(JobContext job)
             throw Refuse("The model to start from is of another kind, or has another target.",
                 "Give both jobs the same job.model and job.target.");
 
+        if (earlier.Model.Network?.Sha256 != model.Network?.Sha256)
+            throw Refuse("The model to start from has other layers, frozen weights, images, loss or augmentation.",
+                "Remove start-from. Call load_state_dict(fit.state_dict()) of your module, and train that module.");
         // Weights fit only the inputs that they were trained on.
         var listed = wanted.Inputs.ToHashSet(StringComparer.OrdinalIgnoreCase);
         var other = earlier.Design.Inputs.FirstOrDefault(input => !listed.Contains(input));

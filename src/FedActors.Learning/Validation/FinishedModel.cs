@@ -35,8 +35,7 @@ public sealed class FinishedModel
         if (result.Model is not { } description)
             throw Refuse("The result has no model that predicts for other patients.", WhatPredicts);
         using var file = openWeights();
-        var (layout, numbers) = Safetensors.ReadAll(file);
-        Weights = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
+        (var layout, Weights, Graph) = SavedWeights.Read(file, ModelJson.Read(description).Network);
         description["numbers"] = EnumText.Of(layout.Element);
         _description = description.ToJsonString();
         _model = ModelJson.Read(description);
@@ -63,6 +62,9 @@ public sealed class FinishedModel
 
     /// <summary>Null for a regression, and for a planned job.</summary>
     public GlobalModel? Weights { get; }
+
+    /// <summary>The <see cref="NetworkFile.Graph"/>; empty unless the model is a network with weights.</summary>
+    public ReadOnlyMemory<byte> Graph { get; }
 
     /// <summary>Null for a regression.</summary>
     public ModelFacts? Facts => _model?.ToFacts();

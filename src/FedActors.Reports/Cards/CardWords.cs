@@ -32,6 +32,8 @@ internal sealed class CardWords(ModelCardView card)
         OutcomeKind.Survival when Result.Horizon is { } horizon => $"The model gives the risk of {TargetName} until "
             + $"“{Result.Label(Target.Time)}” is {ResultText.Short(horizon)}.",
         OutcomeKind.Survival => $"The model gives the relative hazard of {TargetName}, and no absolute risk.",
+        _ when Model.Network?.Mask is { } mask =>
+            $"The model gives each pixel’s probability of lying in the mask “{Result.Label(mask.Column)}”.",
         _ => "The job names no outcome. The hospitals’ program decides what the model gives.",
     };
 
@@ -59,7 +61,8 @@ internal sealed class CardWords(ModelCardView card)
             .Select(string[] (input) => [NameInput(input.Name), DescribeValues(input)]);
         var images = Model.Encoders.Select(string[] (one) =>
             [one.NameColumns(), $"{ResultText.Plural(one.Columns.Length, "number")} of an image, from the encoder"]);
-        return new TextTable("predictors", "Predictors", ["Input", "Unit or values"], [.. inputs, .. images]);
+        var files = Model.Network?.Images.Select(string[] (one) => [NameInput(one.Column), DescribeImage(one)]) ?? [];
+        return new TextTable("predictors", "Predictors", ["Input", "Unit or values"], [.. files, .. inputs, .. images]);
     }
 
     public IEnumerable<string> ListLimits()
@@ -94,6 +97,15 @@ internal sealed class CardWords(ModelCardView card)
                 + "trained the model. The model can be worse at another hospital.";
         if (card.LaterTests.IsEmpty)
             yield return "This card has no external validation of this model.";
+    }
+
+    private static string DescribeImage(ImageColumn image)
+    {
+        var size = $"an image with {ResultText.Plural(image.Shape[0], "channel")}, "
+            + $"resized to {string.Join(" × ", image.Shape.Skip(1))}";
+        return image.Window is [var low, var high]
+            ? $"{size}, with a window from {NumberText.Of(low)} to {NumberText.Of(high)}"
+            : size;
     }
 
     private string NameClasses() =>

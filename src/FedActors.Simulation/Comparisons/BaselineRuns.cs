@@ -26,7 +26,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
     private GlobalModel Start { get; init; } = GlobalModel.None;
 
     // Null if FedActors trains the model itself.
-    private Func<HospitalData, ITrainer>? OpenProgram { get; init; }
+    private Func<HospitalData, ITrainer>? OpenTrainer { get; init; }
 
     /// <summary>Begins the runs of a simulated job.</summary>
     /// <param name="folder">Where a program may work.</param>
@@ -36,11 +36,11 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         var runs = new BaselineRuns(job.Data, job.Model, threshold)
         {
             Start = job.Opened.Start ?? GlobalModel.None,
-            OpenProgram = job.Opened.Program is null ? null : Open,
+            OpenTrainer = job.Opened.IsBuiltIn ? null : Open,
         };
         return runs.RunAsync(cancel);
 
-        ITrainer Open(HospitalData own) => job.OpenProgram(
+        ITrainer Open(HospitalData own) => job.OpenTrainer(
             own, Records.All(job.Data.TestRecords), Path.Combine(folder, $"compare-{own.Hospital.FileName}"));
     }
 
@@ -53,7 +53,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         var next = -1;
 
         // In the thread pool, the runs would hold up the federation. Programs would compete, for example for a GPU.
-        var threads = Enumerable.Range(0, OpenProgram is null ? Environment.ProcessorCount : 1);
+        var threads = Enumerable.Range(0, OpenTrainer is null ? Environment.ProcessorCount : 1);
         await Task.WhenAll(threads.Select(
             _ => Task.Factory.StartNew(Work, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
         var alone = data.Hospitals.Zip(models[1..], (hospital, own) => Baselines.Label(hospital, own.Metrics));
@@ -80,7 +80,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
     {
         try
         {
-            await using var trainer = OpenProgram?.Invoke(own) ?? _job.CreateTrainer(own, data);
+            await using var trainer = OpenTrainer?.Invoke(own) ?? _job.CreateTrainer(own, data);
             var run = _job.Open(own.Train.Rows);
             var patients = new ModelPatients(own.TrainRecords!, own.TestRecords!, trainer);
             var state = DirectRun.Run(run, Start, new() { [own.Hospital] = patients }, cancel);
@@ -108,6 +108,8 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         var all = alone.Select(one => one.Rows).OfType<Predictions>().ToList();
         if (all.Count == 0)
             return Fail("No hospital has a model of its own.");
+        if (model.Facts.Network?.Mask is not null)
+            return Fail("The masks of several models are not averaged.");
         if (all.Exists(rows => rows.Truth.Rows != data.Test.Rows || rows.Match != OutcomeMatch.SameRows))
             return Fail("The program did not send a prediction and the outcome of patients.csv, row by row.");
         var mean = new double[all[0].Answers.Length];

@@ -28,7 +28,7 @@ public sealed record Trial(Predictions All, Func<int, Predictions> AtHospital)
         SimulatedTraining job, GlobalModel weights, string folder, CancellationToken cancel)
     {
         var hospitals = job.Data.Hospitals;
-        if (job.Opened.Program is null)
+        if (job.Opened.IsBuiltIn)
             return new Trial(Predict(job.Data.Test), hospital => Predict(hospitals[hospital].Test));
 
         var parts = new SortedDictionary<int, Predictions>();
@@ -38,10 +38,15 @@ public sealed record Trial(Predictions All, Func<int, Predictions> AtHospital)
             // The program expects patients to train on too.
             var own = hospitals.ElementAtOrDefault(site);
             var work = Path.Combine(folder, site == 0 ? "test" : $"test-{site + 1}");
-            await using var trainer = job.OpenProgram(own ?? hospitals[0], tests, work);
+            await using var trainer = job.OpenTrainer(own ?? hospitals[0], tests, work);
             if ((await trainer.PrepareAsync(job.Model.Weights, cancel)).Fault is { } fault)
                 throw new FaultException(fault);
-            (parts[site], var drawn) = await trainer.EvaluateAndDrawAsync(weights.ParameterBytes(), cancel);
+            if (trainer is not ProgramTrainer program)
+            {
+                parts[site] = await trainer.PredictAsync(weights.ParameterBytes(), cancel);
+                continue;
+            }
+            (parts[site], var drawn) = await program.EvaluateAndDrawAsync(weights.ParameterBytes(), cancel);
             var name = own?.Hospital.ToString() ?? "Other test patients";
             var shown = drawn.Take(MostPictures - pictures.Count);
             pictures.AddRange(shown.Select(one => new DrawnPicture(name, one.Caption, one.Image)));

@@ -66,7 +66,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         _notes.AddRange(dataset.Notes);
         if (training is not null)
             CheckHoldout(table, share);
-        var dictionary = columns.Choose(dataset, trains: training is not null && program is null, _notes);
+        var isBuiltIn = program is null && file.Network is null;
+        var dictionary = columns.Choose(dataset, trains: training is not null && isBuiltIn, _notes);
         var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
         var run = file.Check(declared, dataset.Hospitals.Select(one => $"{one.Hospital}"));
         if (earlier is not null)
@@ -122,7 +123,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var hospitals = cohort.Hospitals
             .Select(one => ($"{one.Hospital}", (int[])[.. one.Train.Rows, .. one.Test.Rows]))
             .ToList();
-        foreach (var column in columns.Select(cohort.Table.Find).OfType<Column>())
+        foreach (var column in columns.Select(cohort.Table.Find).OfType<Column>().Where(one => !one.HoldsPaths))
         {
             if (HospitalChecks.OwnWords(column, hospitals) is { } difference)
                 _notes.Add(difference);

@@ -35,6 +35,12 @@ public sealed record OpenedJob(
     /// <summary>The hospitals' program; null if FedActors computes everything.</summary>
     public TrainerProgram? Program { get; init; }
 
+    /// <summary>Computes the job's network for all hospitals; null before <see cref="ReadFilesAsync"/>.</summary>
+    public INetworkRunner? Runner { get; private init; }
+
+    /// <summary>Whether this process computes the job's model itself.</summary>
+    public bool IsBuiltIn => Program is null && File.Network is null;
+
     public JobContext Job => Run.Job;
 
     /// <summary>The hospitals that take part. Those without a usable patient add zeros, as real ones do.</summary>
@@ -53,6 +59,39 @@ public sealed record OpenedJob(
 
     /// <summary>Names a level that a new policy allows. Null for a higher one, which is among the notes.</summary>
     public string? DescribeUsualAccess() => Access.Level <= StudyAccess.UsualMaximum ? $"{Access}" : null;
+
+    /// <summary>A runner for the job's network; null if it has none.</summary>
+    public LocalRunner? OpenRunner(Action<string> note)
+    {
+        return File.Network is null ? null : new LocalRunner(File.Graph, Describe, note);
+
+        RunnerJob Describe(string graph) =>
+            new(File.Network, graph, Source.Folders) { IsPrivate = Job.HasNoise, Trains = Trains };
+    }
+
+    /// <summary>The job with its runner. An unreadable file becomes a missing value, also for the comparison.</summary>
+    /// <param name="runner">Null if the job has no network.</param>
+    /// <exception cref="FaultException">The runner refuses the network, or a column has no readable file.</exception>
+    public async Task<OpenedJob> ReadFilesAsync(INetworkRunner? runner, CancellationToken cancel)
+    {
+        if (runner is null || Run.Model is not ITableModel { Facts: var model })
+            return this;
+        await runner.StartAsync(cancel);
+        int[] rows = [.. Cohort.OfHospitals.Append(Cohort.OfNoHospital).SelectMany(records => records.Rows)];
+        var table = await new NetworkModel(runner, model).RemoveUnreadableAsync(Cohort.Table, rows, cancel);
+        if (model.Design.Files.FirstOrDefault(name => rows.All(table.Find(name)!.IsMissing)) is { } lost)
+            throw new FaultException(new Fault(InputFaults.DataFileMissing,
+                $"No selected row has a readable file in '{lost}'.", Source.Folders[0],
+                "Name the folder of the images with --data, or in Python with files=. The column must have paths "
+                + "relative to that folder. fedactors.read_image says why a file cannot be read."));
+
+        var hospitals = Cohort.Hospitals.Select(
+            one => one with { Train = Move(one.Train), Test = Move(one.Test), Validation = Move(one.Validation) });
+        var cohort = Cohort with { Hospitals = [.. hospitals], OfNoHospital = Move(Cohort.OfNoHospital) };
+        return this with { Cohort = cohort with { Table = table }, Runner = runner };
+
+        Records Move(Records records) => records with { Table = table };
+    }
 
     /// <summary>Patients for the job's program.</summary>
     /// <exception cref="FaultException">FA-2001, FA-2005: the program needs a file that does not exist.</exception>

@@ -27,7 +27,6 @@ internal sealed class SimulatedColumns
 
     private readonly JobContext _job;
     private readonly bool _listsInputs;
-    private readonly bool _runsProgram;
     private readonly string _where;
     private readonly HashSet<string> _named;
     private readonly DataDictionary _dictionary;
@@ -41,7 +40,6 @@ internal sealed class SimulatedColumns
         _job = job.WithHospitals(table.Find(PatientRoles.Hospital)?.Words ?? []);
         var listed = file.NameInFaults(() => AnalysisCatalog.BuiltIn.FindListed(job));
         _listsInputs = listed is not null;
-        _runsProgram = file.FindProgram() is not null;
         Wanted = listed ?? ListColumns(file.FinishedModel?.Design ?? ModelDesign.None);
         _where = source.Where;
         _frame = source.Frame;
@@ -52,8 +50,10 @@ internal sealed class SimulatedColumns
         var read = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
             .Append(Wanted.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
         _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
-        if (IsDrafted && _runsProgram)
+        if (IsDrafted && file.FindProgram() is not null)
             table = DeclareFiles(table, source);
+        if (IsDrafted && file.Network is { } network)
+            table = DeclareImages(table, source, network);
         foreach (var name in _named.Where(name => !StudyPlan.IsHospital(name)))
             RequireUsable(name, table);
         var dictionary = IsDrafted ? _changes.Apply(Draft(table)) : new DataDictionary(job.Dictionary);
@@ -79,6 +79,9 @@ internal sealed class SimulatedColumns
 
     /// <summary>The checked table.</summary>
     public Table Table { get; }
+
+    /// <summary>All columns and variables that the job could use.</summary>
+    public DataDictionary Declared => WithDictionary().Columns;
 
     private bool IsDrafted => _job.Dictionary.IsEmpty;
 
@@ -120,14 +123,14 @@ internal sealed class SimulatedColumns
         var guessed = draft.Entries.Where(entry => IsGuessed(entry.Name)).ToList();
         notes.AddRange(guessed.SelectMany(DictionaryDraft.Advise));
         notes.AddRange(guessed.Select(entry => _frame?.ExplainLabels(entry)).OfType<string>());
-        if (_job.HasNoise && !_runsProgram && guessed.Count > 0)
+        if (_job.HasNoise && guessed.Count > 0)
             notes.Add("The ranges and categories of this job come from a dictionary that was drafted from the "
                 + "patients. Epsilon does not cover them. For a real study, agree on a public dictionary.");
         return draft;
     }
 
     private static ListedColumns ListColumns(ModelDesign model) =>
-        new([.. model.Columns.Select(column => column.Name)], model.Target);
+        new([.. model.Columns.Select(column => column.Name), .. model.Files], model.Target);
 
     private bool IsGuessed(string column) => IsDrafted && !_changes.Declares(column);
 
@@ -152,6 +155,13 @@ internal sealed class SimulatedColumns
     private Table DeclareFiles(Table table, PatientSource source)
     {
         var entries = FileColumns.Propose(table, source).Where(entry => !Wanted.Target.Columns.Contains(entry.Name));
+        return new DictionaryCheck(table, source).Apply(new DataDictionary(entries));
+    }
+
+    private static Table DeclareImages(Table table, PatientSource source, NetworkDescription network)
+    {
+        var columns = network.Files.Select(file => table.Find(file.Column)).OfType<Column>().Distinct();
+        var entries = columns.Select(column => new DeclaredColumn(column.Name, ColumnType.File));
         return new DictionaryCheck(table, source).Apply(new DataDictionary(entries));
     }
 

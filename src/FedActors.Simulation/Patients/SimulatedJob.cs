@@ -64,20 +64,22 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
             one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null));
     }
 
-    /// <summary>The job's program for each hospital. If the job has none, FedActors' own trainers.</summary>
+    /// <summary>The job's program or network for each hospital. If the job has none, FedActors' own trainers.</summary>
     /// <param name="folder">Where the programs work.</param>
     /// <param name="log">Receives log messages about the programs.</param>
     /// <param name="failed">Is called when a program fails.</param>
     public Dictionary<HospitalId, ITrainer> CreateTrainers(
         string folder, Action<string> log, Action<FaultException> failed)
     {
-        if (Opened.Program is not { } program || Run.Model is not ITableModel model)
+        if (Opened.IsBuiltIn || Run.Model is not ITableModel model)
             return CreateTrainers();
         var design = model.Facts.Design;
         return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);
 
         ITrainer CreateTrainer(HospitalRecords own)
         {
+            if (Opened.Program is not { } program)
+                return new NetworkTrainer(Opened.Runner!, model.Facts, own);
             var patients =
                 Opened.CreateFolder(
                     model, own.Train.Usable(design), own.Test.Usable(design), own.Validation.Usable(design));

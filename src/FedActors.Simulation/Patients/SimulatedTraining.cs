@@ -24,10 +24,15 @@ public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Traina
     /// <summary>The hospitals that a round of training invites.</summary>
     public int Invited => Run.Job.Participation.CountInvited(Cohort.Hospitals.Length);
 
-    /// <summary>The job's program with the training patients of one hospital, and with any test patients.</summary>
+    /// <summary>The job's program or network, with one hospital's training patients and any test patients.</summary>
     /// <param name="folder">Where it works.</param>
-    public ProgramTrainer OpenProgram(HospitalData own, Records tests, string folder)
+    public ITrainer OpenTrainer(HospitalData own, Records tests, string folder)
     {
+        if (Opened.Runner is { } runner)
+        {
+            var records = new HospitalRecords(own.Hospital, own.TrainRecords!, tests);
+            return new NetworkTrainer(runner, Model.Facts, records with { Validation = own.ValidationRecords! });
+        }
         var patients = Opened.CreateFolder(Model.Weights, own.TrainRecords!, tests, own.ValidationRecords);
         return new ProgramTrainer(Opened.Program!, patients, folder, _ => { });
     }

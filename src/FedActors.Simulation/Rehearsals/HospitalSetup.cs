@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
@@ -33,6 +34,9 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     /// <summary>Null if the hospital connects over HTTPS.</summary>
     public LocalCluster? Cluster { get; init; }
 
+    /// <inheritdoc cref="RehearsedStudy.Environments"/>
+    public string[] Environments { get; init; } = [];
+
     /// <summary>Writes the hospital's files, and returns the path of its node file.</summary>
     /// <exception cref="FaultException">FA-8003: a file of the job has the name of one of the node's files.</exception>
     public string Write(TimeProvider clock)
@@ -54,9 +58,13 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
                 ["memory"] = source.MemoryMegabytes,
             },
         };
+        if (job.Opened.Program is not null || Environments.Length > 0)
+            LinkFiles(job.Opened.Program?.Files ?? []);
+        foreach (var name in Environments)
+            (settings["environments"] ??= new JsonObject())[name] = Describe(PythonEnvironment.FindLocal());
         if (job.Opened.Program is { } program)
         {
-            CopyFiles(program);
+            ProgramFiles.CopyInto(program, PathOf(""));
             settings["trainers"] = new JsonObject { [job.Opened.File.FindProgram()!] = Describe(program) };
         }
         return federation.WriteNodeFile(hospital.Site, HoconWriter.Write(new JsonObject { ["hospital"] = settings }));
@@ -101,23 +109,31 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     }
 
     // A node finds the program's files and the patients' files beside its node file.
-    private void CopyFiles(TrainerProgram program)
+    private void LinkFiles(IEnumerable<string> ofProgram)
     {
         var patients = new PatientFolder(hospital.Records.Train, hospital.Records.Test, job.Opened.Source);
         string[] later = ["node.conf", "log", "pid", "state"];
         var taken = Directory.GetFileSystemEntries(PathOf("")).Select(Path.GetFileName).Concat(later)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        foreach (var name in program.Files.Concat(patients.Names))
+        foreach (var name in ofProgram.Concat(patients.Names))
         {
             var top = Path.GetRelativePath(PathOf(""), PathOf(name)).Split(Path.DirectorySeparatorChar)[0];
             if (taken.Contains(top))
                 throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
-                    $"The job has a file or folder '{top}', but a node needs this name itself.", program.Where,
+                    $"The job has a file or folder '{top}', but a node needs this name itself.", job.Opened.File.Path,
                     "Rename the file or folder."));
         }
-        ProgramFiles.CopyInto(program, PathOf(""));
         patients.LinkFiles(PathOf(""));
     }
+
+    private static JsonObject Describe(PythonEnvironment local) => new()
+    {
+        ["python"] = local.FindPython() ?? local.Python,
+        ["gpus"] = local.Gpus,
+        ["reads"] = HoconWriter.List(local.Reads),
+        ["variables"] = JsonSerializer.SerializeToNode(local.Variables),
+        ["sandbox"] = "optional",
+    };
 
     private static JsonObject Describe(TrainerProgram program)
     {

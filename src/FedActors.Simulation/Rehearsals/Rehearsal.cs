@@ -276,6 +276,7 @@ public sealed class Rehearsal : IAsyncDisposable
                     MaximumAccess = _study.MaximumAccess,
                     LifetimeEpsilon = _study.LifetimeEpsilon,
                     Cluster = _cluster,
+                    Environments = [.. _study.Environments],
                 };
                 Launch(new NodeLaunch(hospital.Site, setup.Write(_progress.Clock)), cancel);
             }

@@ -26,6 +26,8 @@ public sealed class RehearsedJob
         _notes.AddRange(simulated?.Notes ?? opened.Notes);
         if (training is { LeftOut.Length: > 0 })
             _notes.Add(training.LeftOut);
+        if (opened.File.Network is not null && !EnvironmentCheck.HasSandbox)
+            _notes.Add(LocalRunner.NoSandbox);
         Hospitals = ChooseHospitals(training);
         Text = WriteForHub();
     }
@@ -84,7 +86,7 @@ public sealed class RehearsedJob
         var inputs = Model?.Facts.Design.Features.Length ?? 0;
         var columns = Math.Max(table.Columns.Length, inputs);
         var updateLength = Model?.Facts.Layout.Length ?? 0;
-        return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: Opened.Program is not null);
+        return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: !Opened.IsBuiltIn);
     }
 
     private ImmutableArray<RehearsedHospital> ChooseHospitals(SimulatedTraining? training)
@@ -134,6 +136,7 @@ public sealed class RehearsedJob
         if (Opened.Run.Model is ITableModel { Facts.Program: { } program })
             model["sha256"] = program.Sha256;
         MakeAbsolute(model, "start", Opened.File);
+        MakeAbsolute(model, "file", Opened.File);
         if (!Opened.File.TestsPlannedJob)
             MakeAbsolute(model, "from", Opened.File);
     }

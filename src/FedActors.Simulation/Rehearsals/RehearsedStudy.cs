@@ -55,6 +55,10 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     public RehearsedJob Setup => Jobs.FirstOrDefault(job => job.Opened.Run.Limits.HeldOut > 0)
         ?? Jobs.FirstOrDefault(job => job.Opened.Trains) ?? Jobs[0];
 
+    /// <summary>The names of the Python environments that the jobs' networks need.</summary>
+    public IEnumerable<string> Environments => Jobs.Where(job => job.Opened.File.Network is not null)
+        .Select(job => ((ITableModel)job.Opened.Run.Model!).Facts.Environment).Distinct();
+
     /// <summary>Reads a job, or a study with its jobs, and their patients. Writes nothing.</summary>
     /// <inheritdoc cref="RehearsedJob.Load"/>
     public static RehearsedStudy Load(SimulationOptions options, long freeBytes, CancellationToken cancel)

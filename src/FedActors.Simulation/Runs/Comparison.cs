@@ -58,9 +58,9 @@ internal sealed class Comparison : IDisposable
 
     private TrainableModel Model => _job.Model;
 
-    private bool HasProgram => _job.Opened.Program is not null;
+    private bool IsBuiltIn => _job.Opened.IsBuiltIn;
 
-    private bool Compares => _options.Compares && Model.CanTrainAlone;
+    private bool Compares => _options.Compares;
 
     /// <summary>Call this before the federation starts.</summary>
     public void Begin(CancellationToken cancel)
@@ -73,7 +73,7 @@ internal sealed class Comparison : IDisposable
 
         // FedActors trains the other models at the same time. A program would compete with itself, for example for a
         // GPU.
-        if (Compares && !HasProgram)
+        if (Compares && IsBuiltIn)
             _others = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
     }
 
@@ -81,7 +81,7 @@ internal sealed class Comparison : IDisposable
     public FederationSetup AddTo(FederationSetup setup) => setup with
     {
         Storage = SimulationStorage.In(Folder.Path),
-        Judged = HasProgram ? null : design => _job.Refill(design).Data.Test,
+        Judged = IsBuiltIn ? design => _job.Refill(design).Data.Test : null,
     };
 
     public void Follow(FederationNews news) => _rounds.Follow(news);
@@ -123,7 +123,7 @@ internal sealed class Comparison : IDisposable
     {
         var result = finished.Result;
         var model = TrainedModel.Read(result, finished.Weights.As(Model.Facts.Layout));
-        _results.WriteModel(_rounds.Lines, model);
+        _results.WriteModel(_rounds.Lines, model with { Graph = _job.Opened.File.Graph });
         _results.WriteResult(result);
         if (_others is { IsCompleted: false })
             _observer.Note("The model is saved. The models for the comparison are not ready yet.");
@@ -178,7 +178,7 @@ internal sealed class Comparison : IDisposable
     // Repeating loses nothing: it gives the same rounds. But noise would cost budget, and a program may take days.
     private bool CanRepeat()
     {
-        if (HasProgram || _job.Run.Job.HasNoise)
+        if (!IsBuiltIn || _job.Run.Job.HasNoise)
             return false;
         var earlier = _results.Read()?.Summary;
         if (earlier?.SetupSha256 != _identity.Setup || earlier.Rounds > Model.Schedule.LastRound)
@@ -191,7 +191,7 @@ internal sealed class Comparison : IDisposable
         if (_others is not null)
             return _others;
         _observer.Note("The model is saved. "
-            + $"For the comparison, the program trains {_job.Data.Hospitals.Length + 1} other models.");
+            + $"For the comparison, the simulation trains {_job.Data.Hospitals.Length + 1} other models.");
         return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
     }
 
@@ -222,7 +222,7 @@ internal sealed class Comparison : IDisposable
         };
         if (trial.All.Truth.Rows == 0)
             return view;
-        if (!HasProgram)
+        if (IsBuiltIn)
             view = view with { Images = FillGallery(trial.All, cancel) };
         var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
             || _job.Cohort.OfNoHospital.Count > 0;

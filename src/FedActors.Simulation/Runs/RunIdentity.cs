@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
@@ -39,6 +40,26 @@ internal sealed class RunIdentity
         return $"{new Digest(hash.GetHashAndReset())}";
     }
 
+    /// <summary>Covers the name, the size and the time of each file that a network may read.</summary>
+    public static Digest HashFiles(NetworkDescription network, Table table, ImmutableArray<string> folders)
+    {
+        using var writer = new CanonicalWriter("FA/simulated-files/v1");
+        foreach (var column in network.Files.Select(file => table.Find(file.Column)).OfType<Column>())
+        {
+            foreach (var row in Enumerable.Range(0, table.Rows))
+                writer.Text(column.Text(row) ?? "");
+            var paths = folders.SelectMany(folder => column.Words.Select(name => Path.Combine(folder, name)));
+            var archives = folders.SelectMany(folder => ListFiles(folder, "*.zip"));
+            foreach (var path in paths.SelectMany(path => ListFiles(path, "*")).Concat(archives).Where(File.Exists))
+                writer.Text($"{new FileInfo(path).Length} {File.GetLastWriteTimeUtc(path).Ticks}");
+        }
+        return writer.Hash();
+
+        static IEnumerable<string> ListFiles(string path, string pattern) => Directory.Exists(path)
+            ? Directory.GetFiles(path, pattern, new EnumerationOptions()).Order(StringComparer.Ordinal)
+            : [path];
+    }
+
     private static Digest HashPatients(SimulatedTraining job)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -55,6 +76,11 @@ internal sealed class RunIdentity
             int[] counts = [hospital.Excluded, hospital.Train.Rows.Length, hospital.Test.Rows.Length];
             hash.AppendData(MemoryMarshal.AsBytes(counts.AsSpan()));
             AppendOthers(hash, job, hospital);
+        }
+        if (job.Model.Facts.Network is { } network)
+        {
+            var files = HashFiles(network, job.Cohort.Table, job.Opened.Source.Folders);
+            hash.AppendData(Encoding.UTF8.GetBytes($"{files}"));
         }
         // Prepared inputs stay the same if all values of a column are doubled. Their scale does not.
         var design = job.Model.Facts.Design;

@@ -47,6 +47,16 @@ public static class SimulatedFrame
         return new NotebookResult(done.Result, folder) { Summary = done.Comparison?.Summary };
     }
 
+    /// <summary>The columns and variables as a simulation of the request's job would declare them.</summary>
+    /// <exception cref="FaultException">The job or its patients have faults.</exception>
+    public static DataDictionary DeclareColumns(NotebookRequest request, CancellationToken cancel)
+    {
+        var file = request.ReadJob().Open(request.ReadVocabulary());
+        var source = request.RequireFrame().ToSource();
+        var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        return new SimulatedColumns(file, file.Read(), table, source).Declared;
+    }
+
     private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)
     {
         var file = source.Rename(ContentName.None).Open(study);
@@ -54,6 +64,8 @@ public static class SimulatedFrame
         using var content = new CanonicalWriter("FA/simulated/v1");
         content.Text(SoftwareVersion.Text).Digest(job.Compile().Hash).Digest(frame.Hash());
         content.Text(file.ListDraftChanges().ToJsonString());
+        if (file.Network is { } network)
+            content.Digest(RunIdentity.HashFiles(network, frame.ToTable(), frame.ToSource().Folders));
         var start = source.FindName() is { Length: > 0 } own ? own : job.Settings.Analysis;
         return ContentName.Write(start, content.Hash());
     }

@@ -48,7 +48,9 @@ public sealed class SimulationRun
         JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancel)
     {
         FederationWarmUp.Begin(hasJournal: file.Trains);
-        var job = SimulatedJob.Load(file, options, cancel);
+        var opened = OpenedJob.Open(file, options, cancel).FitMasks();
+        await using var network = opened.OpenRunner(observer.Note);
+        var job = SimulatedJob.Prepare(await opened.ReadFilesAsync(network?.Runner, cancel), options);
         var unseen = options.LeavesHospitalsOut ? new UnseenHospitals(job, options, observer, TrainFoldAsync) : null;
         using var comparison = job.Training is { } training ? new Comparison(job, training, options, observer) : null;
         return await new SimulationRun(job, options, comparison, unseen).RunAsync(cancel);

@@ -63,8 +63,6 @@ public sealed class UnseenHospitals
 
     private Cohort Cohort => _whole.Cohort;
 
-    private bool HasProgram => _whole.Opened.Program is not null;
-
     // A filter cannot name a hospital that the fold lacks. So the fold gets the rows that the filter has kept.
     private bool SelectsHospitals => RowFilter.Parse(_whole.Run.Job).Columns.Any(ReadsHospital);
 
@@ -114,18 +112,22 @@ public sealed class UnseenHospitals
             Queried = _whole.Opened.Queried.KeepRows(rows),
             Overrides = [.. _options.Overrides, .. ListChangedKeys(hospital)],
         };
-        var fold = SimulatedJob.Load(options, cancel);
+        var opened = OpenedJob.Open(options.OpenFile(), options, cancel).FitMasks();
+        var fold = SimulatedJob.Prepare(await opened.ReadFilesAsync(_whole.Opened.Runner, cancel), options);
         var finished = await _train(fold, options, cancel);
 
         var training = fold.Training!.Refill(finished.Result.ModelFacts!.Design);
         var threshold = training.Model.ChooseThreshold(training.Data);
         var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Facts.Layout));
-        var test = HasProgram ? AimProgram(patients, rows) : Aim(training, model, patients);
+        var test = opened.IsBuiltIn ? Aim(training, model, patients) : AimProgram(patients, rows);
+        // A network's terms have the scales of its fold.
+        if (model.Model.IsNetwork)
+            test = test with { Model = training.Model };
         var trial = await Trial.RunAsync(test, model.Weights, folder, cancel);
         var federated = ComparedMetrics.Of(trial.All, threshold) ?? throw Refuse(
             "The program sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
 
-        var others = _options.Compares && test.Model.CanTrainAlone
+        var others = _options.Compares
             ? await BaselineRuns.StartAsync(test, threshold, folder, cancel)
             : Baselines.LeftOut(test.Data);
         return new UnseenHospital($"{hospital}", federated, others.Alone.Mean, others.Pooled);
