@@ -1,0 +1,141 @@
+"""The calls of docs/networks.md on drawn images. Build the solution first: dotnet build -c Release"""
+
+import contextlib
+import io
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+import warnings
+from pathlib import Path
+from unittest import mock
+
+import numpy as np
+import pandas as pd
+import PIL.Image
+import torch
+from numpy.testing import assert_allclose
+from torch import nn
+
+sys.path.insert(0, str(Path(__file__).parents[2]))
+
+import fedactors as fa
+from fedactors.torch import dice_loss, random_flip
+
+PROGRAM = Path(__file__).parents[3] / "src/FedActors.Cli/bin/Release/net10.0/fedactors"
+IMAGE = fa.Image("file", shape=(1, 8, 8))
+PRIVACY = {"mode": "patient-distributed", "epsilon": 8}
+DICTIONARY = {"file": {"type": "file"}, "sick": {"type": "boolean"}}
+
+
+def draw_patients(folder, count):
+    """A sick patient has a bright square."""
+    random = np.random.default_rng(1)
+    rows = np.arange(count)
+    folder.mkdir()
+    for row in rows:
+        mask = np.zeros((16, 16), np.uint8)
+        top, left = 2 * random.integers(0, 5, 2)
+        mask[top:top + 8, left:left + 8] = row % 2
+        PIL.Image.fromarray(random.integers(0, 50, mask.shape, np.uint8) + 200 * mask).save(folder / f"{row}.png")
+        PIL.Image.fromarray(mask).save(folder / f"mask-{row}.png")
+    frame = pd.DataFrame({"hospital": [f"h{row % 3}" for row in rows], "sick": rows % 2 == 1})
+    return frame.assign(file=[f"{row}.png" for row in rows], mask=[f"mask-{row}.png" for row in rows])
+
+
+def run(*arguments):
+    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True)
+
+
+class TrainingTests(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
+        self.enterContext(mock.patch.dict(
+            os.environ, FEDACTORS_PROGRAM=str(PROGRAM), FEDACTORS_PYTHON=sys.executable, OMP_NUM_THREADS="1"))
+        self.enterContext(warnings.catch_warnings(action="ignore", category=fa.JobWarning))
+        self.progress = self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+        torch.manual_seed(1)
+        self.cnn = nn.Sequential(nn.Conv2d(1, 4, 4, 4), nn.Tanh(), nn.Flatten(), nn.Linear(16, 1))
+
+    def assert_compared(self, fit, metric, least):
+        figures = fit.tables["comparison"].set_index("model")[metric][["alone", "federated", "pooled"]]
+        self.assertTrue((figures > least).all(), figures)
+        self.assertRegex(self.progress.getvalue(), r"round \d+/.*loss")
+        self.assertIn("Training loss", (fit.folder / "report.html").read_text())
+        self.assertIn("PyTorch network", fit.model_card.read_text())
+
+    def test_a_private_network_predicts_as_its_module_and_a_damaged_file_costs_its_row(self):
+        frame = draw_patients(Path("scans"), 900)
+        Path("scans/0.png").write_bytes(Path("scans/0.png").read_bytes()[:60])
+
+        fit = fa.simulation(frame, files="scans").train("sick", model=self.cnn, inputs=[IMAGE], privacy=PRIVACY)
+
+        self.assert_compared(fit, "auroc", 0.9)
+        self.assertIn("1 patient is left out", self.progress.getvalue())
+        self.cnn.load_state_dict(fit.state_dict())
+        Path("scans").rename("others")
+        own = self.cnn(torch.from_numpy(fa.read_image("others/1.png", IMAGE))[None]).sigmoid().item()
+        assert_allclose(fit.predict(frame[["file"]][:2], files="others"), [np.nan, own], atol=1e-5)
+
+    def test_a_mask_is_learnt_validated_and_predicted(self):
+        frame = draw_patients(Path("scans"), 120)
+        study = fa.simulation(frame, files="scans")
+
+        fit = study.train(fa.Mask("mask"), model=nn.Conv2d(1, 1, 1), inputs=[IMAGE], loss=dice_loss,
+                          augment=random_flip(), training={"rounds": 4, "learning-rate": 0.3, "batch-size": 16})
+
+        self.assert_compared(fit, "dice", 0.9)
+        self.assertGreater(min(fit.metrics["dice"], study.validate(fit).metrics["dice"]), 0.9)
+        masks = fit.predict(frame[["file"]][:2])
+        assert_allclose(masks[1].round(), fa.read_image("scans/mask-1.png", fa.Mask("mask", IMAGE.shape)))
+        frame[:2].to_csv("new.csv")
+        run("predict", fit.folder, "--data", "new.csv", "--data", "scans", "--out", "answers.csv")
+        assert_allclose(np.load("answers.masks.npy"), masks)
+        self.assertIn("FA-4050", run("adapt", fit.folder, "--data", "new.csv", "--out", "own").stderr)
+
+    def test_a_perceptron_gets_the_listed_terms_and_goes_on_from_a_result(self):
+        rows = np.arange(300)
+        frame = pd.DataFrame({"hospital": rows % 3, "age": 20 + rows % 61, "sex": np.where(rows % 2, "M", "F")})
+        frame["died"] = frame.age + 10 * (frame.sex == "M") > 55
+        study = fa.simulation(frame)
+        job = {"model": nn.Sequential(nn.Linear(2, 8), nn.ReLU(), nn.Linear(8, 1)), "inputs": ["age", "sex"]}
+
+        first = study.train("died", **job, training={"rounds": 2})
+        second = study.train("died", **job, training={"rounds": 2}, start_from=first)
+
+        self.assertEqual(study.terms(["age", "sex"]), ["age", "sexM"])
+        self.assert_compared(second, "auroc", 0.9)
+        self.assertLess(second.metrics["logLoss"], first.metrics["logLoss"])
+
+    def test_a_network_enters_a_plan_without_data_as_the_file_of_a_job_file(self):
+        plan = {
+            "name": "scans", "purpose": "A test.", "ends": "2099-01-01", "people": ["ada"], "dataset": "scans",
+            "hospitals": ["h0", "h1", "h2"], "columns": ["*"],
+            "jobs": {"cnn": {"target": "sick", "model": self.cnn, "inputs": [IMAGE]}},
+        }
+
+        fa.write_study(plan, "study", DICTIONARY)
+        file = fa.write_network("cnn.safetensors", "sick", self.cnn, [IMAGE], DICTIONARY)
+
+        [copy] = Path("study").glob("*.safetensors")
+        self.assertEqual(copy.read_bytes(), file.read_bytes())
+        self.assertEqual(self.progress.getvalue(), "")
+
+    def test_real_nodes_train_a_private_network_and_sign_its_graph(self):
+        draw_patients(Path("scans"), 900).to_csv("scans/index.csv", index=False)
+        fa.write_network("cnn.safetensors", "sick", self.cnn, [IMAGE], DICTIONARY)
+        Path("job.conf").write_text("job " + json.dumps({
+            "name": "cnn", "model": {"kind": "torch", "file": "cnn.safetensors"}, "inputs": ["file"], "target": "sick",
+            "privacy": PRIVACY, "training": {"rounds": 3}, "data": {"query": "SELECT * FROM 'index.csv'"},
+        }, indent=1))
+
+        done = run("rehearse", "job.conf", "--data", "scans", "--out", "nodes")
+
+        self.assertEqual(done.returncode, 0, done.stderr)
+        verify = done.stderr.split("offline: fedactors ")[1].splitlines()[0].split()
+        self.assertEqual(run(*verify).returncode, 0)
+        model = Path(verify[2], "model.safetensors")
+        model.write_bytes(model.read_bytes().replace(b"tanh", b"relu"))
+        self.assertIn("FA-8212", run(*verify).stderr)
