@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

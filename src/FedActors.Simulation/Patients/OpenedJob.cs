@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
 using FedActors.Client.JobFiles;
+using FedActors.Client.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
+using FedActors.Data.Networks;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
+using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Policy;
@@ -152,7 +153,6 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             ["environment"] = new JsonObject(variables),
             ["processes"] = program.Processes,
             ["reads"] = HoconWriter.List(program.Reads),
-            ["made-up"] = Path.GetFullPath(program.MadeUp),
             ["gpus"] = program.Gpus,
             ["patience"] = $"{program.Timeout.TotalSeconds}s",
         };

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
+using FedActors.Client.Results;
 using FedActors.Core.Settings;
+using FedActors.Data.Networks;
 using FedActors.Hospital.Policy;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
