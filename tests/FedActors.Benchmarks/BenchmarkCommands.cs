@@ -15,7 +15,7 @@ internal static class BenchmarkCommands
     public const string Program = "dotnet run -c Release --project tests/FedActors.Benchmarks --";
 
     public static IReadOnlyList<Benchmark> All { get; } =
-        [Notebook(), Regression(), Round(), Simulation(), Training(), SecureSum()];
+        [Network(), Notebook(), Regression(), Round(), Simulation(), Training(), SecureSum()];
 
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
@@ -40,6 +40,17 @@ internal static class BenchmarkCommands
             [hospitals, rounds, model],
             async (parsed, cancel) => await SimulationBench.RunAsync(
                 parsed.GetValue(hospitals), parsed.GetValue(rounds), KindOf(parsed, model), cancel));
+    }
+
+    private static Benchmark Network()
+    {
+        var patients = Count("--patients", "N", "Number of patients at all three hospitals.", 3000, 300, 100_000);
+        var repeats = CountRepeats();
+        return new Benchmark(
+            "network", "Measures private steps of a CNN on real nodes. FEDACTORS_PYTHON must have PyTorch.",
+            "--patients 3000", [patients, repeats],
+            async (parsed, cancel) => await Repeats.TakeMedianAsync(
+                parsed.GetValue(repeats), () => NetworkBench.RunAsync(parsed.GetValue(patients), cancel), one => one.Ratio));
     }
 
     private static Benchmark Notebook()

@@ -26,6 +26,7 @@ public sealed class DroppedPatientsTests
         Assert.That(result.Warnings.Select(warning => warning.Code), Does.Contain("FA-4140"));
     }
 
+    [TestCase("pmin((-0 * nodes)^-1, nodes)")]
     [TestCase("pmax(log(nodes), -1)")]
     [TestCase("pmin(pmin(2 / nodes, Inf), 5)")]
     public async Task An_infinite_value_inside_a_term_loses_nobody(string term)
@@ -34,6 +35,15 @@ public sealed class DroppedPatientsTests
 
         Assert.That(result.Patients!.Dropped, Is.LessThan(4 * result.Patients.DroppedNoise!.Value));
         Assert.That(result.Warnings.Select(warning => warning.Code), Does.Not.Contain("FA-4140"));
+    }
+
+    // Each of the 500 is in a sample with the probability 0.1, and then counts 10 times.
+    [Test]
+    public async Task The_error_of_the_count_includes_that_of_the_sampling()
+    {
+        var result = await RunAsync($"{Steps}, privacy {{ noise-multiplier = 1, sampling-rate = 0.1 }}");
+
+        Assert.That(result.Patients!.DroppedNoise, Is.EqualTo(Math.Sqrt(500 * 9 / 5.0)).Within(5));
     }
 
     // As at a node, the hospitals have all their patients.

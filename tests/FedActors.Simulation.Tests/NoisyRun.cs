@@ -23,7 +23,7 @@ internal class NoisyRun
         own => own.Hospital, ITrainer (own) => new TabularTrainer(own.Train, own.Test))) =>
         _start = job.Start ?? GlobalModel.None;
 
-    protected NoisyRun(AnalysisRun run, Cohort cohort, Dictionary<HospitalId, ITrainer> trainers)
+    public NoisyRun(AnalysisRun run, Cohort cohort, Dictionary<HospitalId, ITrainer> trainers)
     {
         Run = run;
         _roster = [.. cohort.Hospitals.Select(own => own.Hospital).Order()];
@@ -36,6 +36,9 @@ internal class NoisyRun
 
     /// <summary>The nominal patients of each hospital, as a multiple of its true ones.</summary>
     public double NominalFactor { get; init; } = 1;
+
+    /// <summary>Whether the computation of a patient may fail.</summary>
+    public bool MayDropPatients { get; init; }
 
     /// <summary>Lets the hospitals answer with another step than the planned one.</summary>
     public Func<SumStep, SumStep> Tamper { get; set; } = step => step;
@@ -95,7 +98,9 @@ internal class NoisyRun
             Assert.That((await step.PrepareAsync(patients)).Fault, Is.Null);
             var noise = new NoiseSource(random, (long)Math.Max(1, NominalFactor * all.Train.Count));
             var input = new StepInput(name, patients, round.Code, 0) { Noise = noise };
-            Assert.That((await step.AnswerAsync(input, vector, default)).PatientFailure, Is.Null);
+            var outcome = await step.AnswerAsync(input, vector, default);
+            if (!MayDropPatients)
+                Assert.That(outcome.PatientFailure, Is.Null);
             sum.Add(vector);
         }
         return round.Code.Decode(sum.Words.ToArray(), Hospitals.Length)!;

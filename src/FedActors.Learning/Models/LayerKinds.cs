@@ -6,24 +6,19 @@ namespace FedActors.Learning.Models;
 /// </summary>
 internal static class LayerKinds
 {
-    // Each kind, with parts of the names of its ATen operations.
     private static readonly OrderedDictionary<string, string[]> Kinds = new()
     {
         ["convolution"] = ["convolution"],
-        ["linear"] = ["mm", "linear"],
-        ["attention"] = ["_softmax"],
-        ["embedding"] = ["embedding"],
-        ["normalisation"] = ["norm", "rsqrt"],
-        ["pooling"] = ["pool"],
-        ["resampling"] = ["upsample", "grid_sampler"],
-        ["activation"] = ["relu", "elu", "tanh", "sigmoid"],
+        ["linear"] = ["mm"],
+        ["attention or matrix product"] = ["bmm"],
+        ["embedding or resampling"] = ["gather"],
+        ["normalisation"] = ["native_layer_norm"],
+        ["pooling"] = ["max_pool2d", "avg_pool2d"],
+        ["activation"] = ["relu", "leaky_relu", "gelu", "tanh", "sigmoid"],
     };
 
     public static bool IsKnown(string kind) => Kinds.ContainsKey(kind);
 
-    public static ImmutableArray<string> List(IEnumerable<string> operations)
-    {
-        var names = string.Join(' ', operations.Distinct().Where(name => !name.Contains("log_softmax")));
-        return [.. Kinds.Where(kind => kind.Value.Any(names.Contains)).Select(kind => kind.Key)];
-    }
+    public static ImmutableArray<string> List(IEnumerable<string> operations) =>
+        [.. Kinds.Where(kind => kind.Value.Intersect(operations).Any()).Select(kind => kind.Key)];
 }

@@ -34,9 +34,6 @@ public sealed record NetworkDescription(
     string Sha256, ImmutableArray<ImageColumn> Images, ImmutableArray<string> Terms, OutcomeKind Outcome, int Outputs,
     ImageColumn? Mask = null)
 {
-    /// <summary>The name of the graph and the frozen weights among the job's files.</summary>
-    public const string FileName = "network";
-
     private const int MaxImages = 16;
 
     /// <summary>The kinds of layers that its operations show, such as <c>convolution</c>.</summary>

@@ -114,13 +114,13 @@ public sealed class PatientFolderTests
             File.CreateSymbolicLink(gone, "nowhere.png");
         folder.WriteTo(Target);
         Assert.That(Directory.GetFiles(Path.Combine(Target, "images")).Select(Path.GetFileName), Is.EqualTo(["b.png"]));
-        Assert.That(folder.Of(ScriptFor("age"), isPrivate: false).Gaps, Does.StartWith("1 of the 1"));
+        Assert.That(folder.Of(ScriptFor("age")).Gaps, Does.StartWith("1 of the 1"));
     }
 
     [Test]
     public void A_program_gets_no_image_without_a_label([Values] bool isPrivate)
     {
-        Labelled("1", null, "0").Of(ScriptFor("sick"), isPrivate).WriteTo(Target);
+        Labelled("1", null, "0").Of(ScriptFor("sick")).WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
     }
 

@@ -18,7 +18,8 @@ internal sealed partial class FuzzCoverage
         "train: model.kind = external", "train: model.trainer", "train: model.sha256", "train: model.tensors",
         "train: model.statistics", "train: evaluation.metrics", "train: evaluation.validation",
         "train: model.kind = cox", "train: target.time", "train: target.event", "train: target.start",
-        "train: times",
+        "train: times", "train: model.kind = torch", "train: model.environment", "validate: model.environment",
+        "train: training.optimizer", "train: training.schedule", "train: training.epochs", "train: training.weight-decay",
         "describe: target.time", "describe: target.event", "describe: target.start",
         .. FamilyCatalog.BuiltIn.Names.Where(name => FamilyCatalog.BuiltIn.Find(name) is not IProvenWithNoise)
             .Select(name => $"regression: family = {name}"),

@@ -40,20 +40,24 @@ internal sealed class HostileJob
         return job;
     }
 
-    /// <summary>A training with the hospitals' program. A variable has the name of the column of files.</summary>
-    public static HostileJob Draw(Random random, HonestProgram program)
+    /// <summary>The training of a <see cref="MadeUpNetwork"/>, whose file it writes into the folder.</summary>
+    public static HostileJob DrawNetwork(Random random, string folder)
     {
         var job = new HostileJob(random, new HostileExpressions(random));
+        var outcome = job.Set("target.column", "died", "ward", "days", "outline") switch
+        {
+            "died" => "binary",
+            "ward" => "class",
+            "days" => "real",
+            _ => "mask",
+        };
         job.Set("analysis", "train");
-        job.Set("model.kind", "external");
-        job.Set("model.trainer", program.Trainer.Name);
-        job.Set("model.sha256", QuoteText($"{ProgramFiles.DigestOf(program.Trainer)}"));
-        job.Set("model.start", QuoteText(program.Start));
+        job.Set("model.kind", "torch");
+        job.Set("model.file", QuoteText(MadeUpNetwork.Write(folder, outcome, "v", "crea")));
+        job.Set("inputs", "[scan, v, crea]");
         job.Set("dictionary.scan.type", "file");
-        job.Set("target.column", "died");
-        job.Set("variables.file.is", Quote(job._draw.DrawTexts()));
-        job.Set("inputs.file", "{}");
-        job.AddTraining();
+        job.Set("dictionary.outline.type", "file");
+        job.AddSteps();
         job.AddCommonKeys();
         return job;
     }
@@ -256,6 +260,11 @@ internal sealed class HostileJob
             AddInputs("v", "g", "crea");
             SetSometimes("inputs.hospital", "{}");
         }
+        AddSteps();
+    }
+
+    private void AddSteps()
+    {
         SetSometimes("evaluation.held-out", "0.3");
         SetSometimes("evaluation.always-hold-out", "on");
         SetSometimes("evaluation.subgroups", "[g, hospital]");

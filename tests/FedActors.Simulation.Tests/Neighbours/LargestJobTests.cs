@@ -29,7 +29,7 @@ public sealed class LargestJobTests
         for (var seed = 0; seed < 20; seed++)
         {
             var job = Open(kind, size);
-            await job.CompareAsync(new Random(seed), program: null, maxPatients: 2);
+            await job.CompareAsync(new Random(seed), maxPatients: 2);
             if (job is { HasEqualWork: true, MovedBy: not null })
                 return;
         }

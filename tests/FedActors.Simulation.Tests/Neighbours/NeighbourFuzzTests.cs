@@ -7,11 +7,14 @@ namespace FedActors.Simulation.Tests.Neighbours;
 /// SeededFaults.md lists the faults that it must find.
 /// </summary>
 [Category("Slow")]
-public sealed class NeighbourFuzzTests
+public sealed class NeighbourFuzzTests : IDisposable
 {
-    // A job with a program starts several processes.
-    private const int SeedsOfProgram = 4;
-    private const int SeedsPerProgram = 100;
+    private const int SeedsOfNetworks = 60;
+    private const int SeedsPerNetwork = 4;
+
+    private readonly string _networks = Directory.CreateTempSubdirectory("fedactors-").FullName;
+
+    public void Dispose() => Directory.Delete(_networks, recursive: true);
 
     [Test]
     public async Task One_patient_changes_only_her_own_clipped_vector()
@@ -28,39 +31,35 @@ public sealed class NeighbourFuzzTests
     }
 
     [Test]
-    [Category(Needs.Programs)]
-    public async Task One_patient_changes_only_her_own_gradient_of_a_script()
+    public async Task One_patient_changes_only_her_own_gradient_of_a_network()
     {
-        using var program = new HonestProgram();
-        var fuzzer = new NeighbourFuzzer(program);
-        foreach (var seed in ListSeeds(SeedsOfProgram))
+        var fuzzer = new NeighbourFuzzer(_networks);
+        foreach (var seed in ListSeeds(SeedsOfNetworks))
             await fuzzer.RunAsync(seed);
 
-        Assert.That(fuzzer.Coverage.Finished, Is.EqualTo(SeedsOfProgram), $"{fuzzer.Coverage}");
-        Assert.That(fuzzer.Coverage.Moved, Is.Positive, $"{fuzzer.Coverage}");
+        Assert.That(fuzzer.Coverage.Finished, Is.GreaterThan(0.75 * SeedsOfNetworks), $"{fuzzer.Coverage}");
+        Assert.That(fuzzer.Coverage.Moved, Is.GreaterThan(0.5 * SeedsOfNetworks), $"{fuzzer.Coverage}");
     }
 
     [Test]
     [Explicit("dotnet cake --target=Neighbours")]
     [Category("Measurement")]
-    [Category(Needs.Programs)]
     public async Task New_seeds_find_no_patient_who_changes_more()
     {
         var minutes = double.Parse(Environment.GetEnvironmentVariable("FEDACTORS_FUZZ_MINUTES") ?? "1");
         var isGiven = int.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FUZZ_SEED"), out var given);
         var first = isGiven ? given : Random.Shared.Next(int.MaxValue / 2);
         var next = first;
-        using var program = new HonestProgram();
         var builtIn = new NeighbourFuzzer();
-        var scripts = new NeighbourFuzzer(program);
+        var networks = new NeighbourFuzzer(_networks);
         for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalMinutes < minutes; next++)
         {
             await builtIn.RunAsync(next);
-            if (next % SeedsPerProgram == 0 || isGiven && next == given)
-                await scripts.RunAsync(next);
+            if (next % SeedsPerNetwork == 0 || isGiven && next == given)
+                await networks.RunAsync(next);
         }
         await TestContext.Out.WriteLineAsync($"{next - first} seeds from {first} on found nothing.");
-        await TestContext.Out.WriteLineAsync($"{builtIn.Coverage} With a script: {scripts.Coverage}");
+        await TestContext.Out.WriteLineAsync($"{builtIn.Coverage} With a network: {networks.Coverage}");
     }
 
     // A planted fault can name the seed that has found it. That only changes the order.

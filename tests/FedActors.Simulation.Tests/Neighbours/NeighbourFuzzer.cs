@@ -8,8 +8,8 @@ namespace FedActors.Simulation.Tests.Neighbours;
 
 /// <summary>Turns a seed into hostile jobs, and runs them. Each seed aims at one setting, word or analysis. So
 /// <see cref="SeedsForAll"/> seeds in a row try them all, whatever the draws are.</summary>
-/// <param name="program">If given, it trains all jobs.</param>
-internal sealed class NeighbourFuzzer(HonestProgram? program = null)
+/// <param name="networks">If given, all jobs train a network, whose file lies in this folder.</param>
+internal sealed class NeighbourFuzzer(string? networks = null)
 {
     private const int MostDrafts = 5000;
     private const int DraftsOfRefused = 5;
@@ -93,19 +93,19 @@ internal sealed class NeighbourFuzzer(HonestProgram? program = null)
 
     private async Task DraftAsync(int seed)
     {
-        var aim = program is null ? Aims[seed % Aims.Length] : new Aim("train");
+        var aim = networks is null ? Aims[seed % Aims.Length] : new Aim("train");
         var drafts = aim.Setting is { } setting && FuzzCoverage.IsRefused(setting) ? DraftsOfRefused : MostDrafts;
         var seeds = new Random(seed);
         for (var draft = 0; draft < drafts; draft++)
         {
             _tried.Clear();
             var random = new Random(seeds.Next());
-            var job = program is null ? Draw(random, aim) : HostileJob.Draw(random, program);
+            var job = networks is null ? Draw(random, aim) : HostileJob.DrawNetwork(random, networks);
             if (aim.Word is { } word && !job.ListWords().Contains(word))
                 continue;
             if (await TryRunAsync(job, random, earlier: null) is not { Steps.Count: > 0 } run)
                 continue;
-            if (run.IsFinished && program is null)
+            if (run.IsFinished && networks is null)
                 await UseModelAsync(job, run, random);
             return;
         }
@@ -139,7 +139,7 @@ internal sealed class NeighbourFuzzer(HonestProgram? program = null)
         var conceals = job.Keys.ContainsKey("model.from") && random.Next(2) == 0;
         if (TryOpen(job, conceals, earlier) is not { } run)
             return null;
-        await run.CompareAsync(random, program);
+        await run.CompareAsync(random);
         Coverage.Add(job, run);
         return run;
     }

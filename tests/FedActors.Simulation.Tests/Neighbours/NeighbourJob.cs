@@ -81,15 +81,15 @@ internal sealed class NeighbourJob
         return new NeighbourJob(run, run.Model.ReadParameters(weights));
     }
 
-    public async Task CompareAsync(Random random, HonestProgram? program, int maxPatients = int.MaxValue)
+    public async Task CompareAsync(Random random, int maxPatients = int.MaxValue)
     {
-        var tables = new NeighbouringTables(random, _run.Job, program?.Files, maxPatients);
+        var tables = new NeighbouringTables(random, _run.Job, maxPatients);
         var noise = random.Next();
         var security = Consortium.SecurityOf(Cohort[0]);
-        await using var with = new WatchedHospital(Cohort[0], security, tables.With, noise, program?.Trainer);
-        await using var without = new WatchedHospital(Cohort[0], security, tables.Without, noise, program?.Trainer);
+        await using var with = new WatchedHospital(Cohort[0], security, tables.With, noise);
+        await using var without = new WatchedHospital(Cohort[0], security, tables.Without, noise);
         await using var changed =
-            tables.Changed is null ? null : new WatchedHospital(Cohort[0], security, tables.Changed, noise, null);
+            tables.Changed is null ? null : new WatchedHospital(Cohort[0], security, tables.Changed, noise);
         var permit = new Permit(Study.Signed, Study.Sign(_run.Compiled).Job, Snapshot: default);
         while (_run.NextStep(_state) is { } step)
         {

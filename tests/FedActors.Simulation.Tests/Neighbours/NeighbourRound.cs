@@ -133,12 +133,13 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
         if (training.LocalSteps > 1 || largest + rounding > Code.GetRange(first.TotalWeight))
             return null;
         var drawn = Noise.Privacy.SamplingRate * NeighbouringTables.NominalPatients;
-        var distance = TensorPrimitives.Distance<double>([.. first.Mean.SkipLast(1)], [.. second.Mean.SkipLast(1)]);
+        var weights = ((TrainingStep)Step).Weights.Length;
+        var distance = TensorPrimitives.Distance<double>([.. first.Mean.Take(weights)], [.. second.Mean.Take(weights)]);
         var ofWeights = Math.Max(0, distance - rounding) * drawn / (training.LearningRate * Noise.Privacy.Clip);
 
-        // The last number counts the dropped patients, in a unit of its own.
-        var difference = Math.Abs(first.Mean.Last() - second.Mean.Last()) * first.TotalWeight;
-        var ofDropped = Math.Max(0, difference - 1 / Code.Scale) * DroppedPatients.Headroom / Code.Range;
-        return double.Hypot(ofWeights, ofDropped);
+        // The loss of a network and the dropped patients have a unit of their own.
+        var ofTotals = first.Mean.Zip(second.Mean, (one, other) => Math.Abs(one - other) * first.TotalWeight).Skip(weights)
+            .Select(difference => Math.Max(0, difference - 1 / Code.Scale) * SideTotals.Headroom / Code.Range);
+        return ofTotals.Aggregate(ofWeights, double.Hypot);
     }
 }

@@ -40,7 +40,7 @@ internal sealed class NeighbouringTables
     private const double Largest = 1e15;
 
     private static readonly string[] Measurements = ["crea", "days", "stage", "dose"];
-    private static readonly ImmutableArray<string> Scans = [HonestProgram.Scan, "../train.py", "/", "lost.txt"];
+    private static readonly ImmutableArray<string> Scans = ["0", "1", "../lost", "NaN", "1e30"];
     private static readonly ImmutableArray<string> OrderedIds = OrderIds();
 
     private readonly Random _random;
@@ -50,10 +50,9 @@ internal sealed class NeighbouringTables
     private readonly bool _hasIds;
     private readonly bool _hasGaps;
 
-    /// <param name="files">The folder with the patients' files; null if the job reads none.</param>
-    public NeighbouringTables(Random random, JobContext job, string? files, int maxPatients)
+    public NeighbouringTables(Random random, JobContext job, int maxPatients)
     {
-        _source = new PatientSource("FROM ward", "node.conf") { Folders = files is null ? [] : [files] };
+        _source = new PatientSource("FROM ward", "node.conf");
         _random = random;
         _dictionary = new DataDictionary(job.Dictionary);
         random.NextBytes(_holdoutKey);
@@ -71,7 +70,7 @@ internal sealed class NeighbouringTables
         var place = Pick(0, 0, others.Count, random.Next(others.Count + 1));
         With = Take([.. others[..place], .. own, .. others[place..]]);
         Without = Take(others);
-        if (_hasIds && files is null)
+        if (_hasIds)
         {
             _random = new Random(place);
             var ordinary = own.Select(_ => DrawOrdinaryRow(her));
@@ -85,7 +84,7 @@ internal sealed class NeighbouringTables
 
     public Snapshot Without { get; }
 
-    /// <summary>She has as many rows as in <see cref="With"/>, but ordinary values. Null for a script, and if her
+    /// <summary>She has as many rows as in <see cref="With"/>, but ordinary values. Null if her
     /// values decide whether she is held out, because the table has no ids.</summary>
     public Snapshot? Changed { get; }
 
@@ -126,7 +125,7 @@ internal sealed class NeighbouringTables
         ["died"] = _random.Next(2),
         ["sex"] = _random.Next(2),
         ["ward"] = _random.Next(RareWard),
-        ["scan"] = 0,
+        ["scan"] = id.Length % 2,
     });
 
     private List<Row> DrawHostile(string id, List<Row> others)
@@ -176,7 +175,7 @@ internal sealed class NeighbouringTables
 
     private static Column CreateColumn(DeclaredColumn declared, List<Row> rows)
     {
-        double[] values = [.. rows.Select(row => row.Values[declared.Name])];
+        double[] values = [.. rows.Select(row => row.Values[declared.Type == ColumnType.File ? "scan" : declared.Name])];
         if (declared.Type is ColumnType.Number or ColumnType.Boolean)
             return new Column(declared.Name, values);
         var codes = Array.ConvertAll(values, level => double.IsNaN(level) ? -1 : (int)level);

@@ -32,15 +32,21 @@ internal sealed class WatchedHospital : IHospitalData
     private readonly Dictionary<int, long> _partsOfRows = [];
     private JobPatients? _patients;
 
-    public WatchedHospital(HospitalId id, SiteSecurity security, Snapshot snapshot, int seed, TrainerProgram? program)
+    public WatchedHospital(HospitalId id, SiteSecurity security, Snapshot snapshot, int seed)
     {
         var snapshots = new SnapshotFolder(_folder.FullName, _ => { });
         using var draft = new SnapshotStore(snapshots).Write(snapshot);
         draft.Publish();
         _snapshot = draft.Hash;
         var work = Path.Combine(_folder.FullName, "work");
-        var programs = new HospitalPrograms(program is null ? [] : [program], work, _ => { });
-        _data = HospitalTrainers.Load([], programs, new byte[32], snapshots).Data;
+        var trainers = new HospitalTrainers(new HospitalPrograms([], work, _ => { }), TimeProvider.System);
+        _data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), _ => { })
+        {
+            OpenNetwork = (job, _, records) => new(new MadeUpNetwork(job.Facts.Network!, drift: 0.3f), job.Facts, records)
+            {
+                Draw = MadeUpNetwork.DrawByContent,
+            },
+        };
         var policy = SimulatedPrivacy.PolicyOf(id, NeighbouringTables.NominalPatients) with
         {
             // The ledger then refuses a job with the largest epsilon.
@@ -143,7 +149,7 @@ internal sealed class WatchedHospital : IHospitalData
             throw new NotSupportedException();
     }
 
-    // Lets a program compute all patients in one turn, although each has a sum of her own.
+    // Lets a network compute all patients in the same blocks, although each has a sum of her own.
     private sealed class ExpectedVectors : IPatientVectors
     {
         private readonly IPatientVectors _all;

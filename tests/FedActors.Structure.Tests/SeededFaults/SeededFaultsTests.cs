@@ -35,7 +35,7 @@ public class SeededFaultsTests
 
     private static readonly string[] FuzzTests =
     [
-        "One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_script",
+        "One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_network",
         "Each_count_is_rounded_and_each_estimate_is_exact", LyingHub,
     ];
 

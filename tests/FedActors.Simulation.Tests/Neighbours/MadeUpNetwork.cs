@@ -1,0 +1,95 @@
+using System.Globalization;
+using System.Numerics.Tensors;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+
+namespace FedActors.Simulation.Tests.Neighbours;
+
+/// <summary>Stands for the runner of a linear network on images of two pixels. An image's name is its first pixel. As
+/// a crafted graph can, it sees the place of a row, and gives NaN for a stand-in.</summary>
+/// <param name="drift">How far the place and the seed of a row move its logits.</param>
+internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : INetworkRunner
+{
+    private const int BlockSize = 5;
+    private const int Pixels = 2;
+
+    /// <summary>The names of all files that the node has asked for.</summary>
+    public HashSet<string> Read { get; } = [];
+
+    public int Blocks { get; private set; }
+
+    private int Inputs => Pixels + network.Terms.Length;
+
+    /// <summary>Writes the file of such a network. It reads the column scan, and a mask from the column outline.
+    /// </summary>
+    /// <param name="outcome">binary, class (of three), real or mask.</param>
+    public static string Write(string folder, string outcome, params string[] terms)
+    {
+        var outputs = outcome switch { "class" => 3, "mask" => Pixels, _ => 1 };
+        int[] shape = [1, 1, Pixels];
+        var metadata = new
+        {
+            format = 1,
+            images = new[] { new { column = "scan", shape } },
+            mask = outcome == "mask" ? new { column = "outline", shape } : null,
+            terms,
+            outcome,
+            outputs,
+            trained = (string[])["w"],
+            graphs = new { prediction = new { nodes = new[] { new { op = "mm" } } } },
+        };
+        var layout = ModelLayout.Of([$"w {outputs}x{Pixels + terms.Length}"], OutcomeKind.Binary, 1);
+        var path = Path.Combine(folder, $"{outcome}.safetensors");
+        using var file = File.Create(path);
+        Safetensors.Write(file, layout with { Element = ElementType.Float32 }, new byte[sizeof(float) * layout.Length],
+            ("network", JsonSerializer.Serialize(metadata)));
+        return path;
+    }
+
+    /// <summary>Follows from the row's content. So a patient keeps her draws in a neighbouring table.</summary>
+    public static RowDraw DrawByContent(Table table, int row)
+    {
+        var content = string.Join(' ', table.Columns.Select(column => column.Text(row)));
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(content));
+        return new RowDraw(hash[0], hash[1]);
+    }
+
+    public ValueTask<RunnerShapes> StartAsync(CancellationToken stop) =>
+        new(new RunnerShapes(BlockSize, [.. network.Files.Select(file => file.Length)]));
+
+    public ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken stop)
+    {
+        Read.Add(name);
+        return new(float.TryParse(name, CultureInfo.InvariantCulture, out var pixel) ? [pixel, 1] : null);
+    }
+
+    public ValueTask ComputeAsync(
+        NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken stop)
+    {
+        Assert.That(block.Seeds, Has.Length.EqualTo(BlockSize));
+        Blocks++;
+        foreach (var (place, output) in outputs.Index())
+        {
+            var row = block.GetRow(place).ToArray();
+            var shift = drift * (place + (byte)block.Seeds[place] / 256f) / row[1];
+            float[] logits = [.. weights.Chunk(Inputs).Select(own => TensorPrimitives.Dot(own, row.AsSpan(..Inputs)) + shift)];
+            (pass == NetworkPass.Prediction ? logits : Differentiate(logits, row)).CopyTo(output, 0);
+        }
+        return default;
+    }
+
+    public ValueTask<BatchLoss> TrainAsync(
+        FedAvg plan, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop) =>
+        throw new NotSupportedException();
+
+    public ValueTask DisposeAsync() => default;
+
+    // The loss is the squared distance of each logit from the row's first target, which is scaled to -1 and 1.
+    private float[] Differentiate(float[] logits, float[] row)
+    {
+        var errors = Array.ConvertAll(logits, logit => logit - (2 * row[Inputs] - 1));
+        var gradient = errors.SelectMany(error => row[..Inputs].Select(input => 2 * error * input));
+        return [.. gradient, errors.Average(error => error * error)];
+    }
+}

@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Simulation.Tests.Neighbours;
+
+/// <summary>The node's half of a network with differential privacy. 1,500 patients have two rows each.</summary>
+public sealed class PrivateNetworkTests : IDisposable
+{
+    private const int Rows = 3000;
+    private const string DpSgd = "training { algorithm = dp-sgd, rounds = 8, local-steps = 1, learning-rate = 0.2 }";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+    private MadeUpNetwork _runner = null!;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [TestCase("")]
+    [TestCase(DpSgd)]
+    [TestCase($"{DpSgd}, privacy {{ mode = patient-local, clip = 2, sampling-rate = 0.5 }}")]
+    public async Task A_network_learns_and_has_a_loss_curve_and_a_test(string keys)
+    {
+        var (result, _, rounds) = await Open("binary", keys, isLost: _ => false).RunAsync(seed: 1);
+
+        var losses = RoundRecord.ListIterations(rounds).Select(round => round.Loss).ToList();
+        Assert.That(losses[0], Is.EqualTo(1).Within(0.1));
+        Assert.That(losses[^1], Is.LessThan(0.8));
+        Assert.That(result.Metrics!.Auroc, Is.GreaterThan(0.95));
+    }
+
+    // The network learns to mark both pixels or none. That fits one row of each patient, and misses a pixel of the other.
+    [Test]
+    public async Task The_Dice_of_a_patient_adds_the_overlaps_and_sizes_of_her_rows()
+    {
+        var (result, _, _) = await Open("mask", "", isLost: _ => false).RunAsync(seed: 1);
+
+        Assert.That(result.Metrics!.Of(Metric.Dice), Is.EqualTo(2 * 2 / 5.0).Within(0.02));
+    }
+
+    [Test]
+    public async Task A_damaged_file_costs_only_its_row_and_the_result_tells_of_it()
+    {
+        var run = Open("binary", "", isLost: row => row % 20 is 0 or 1 or 2 or 4);
+
+        var (result, _, _) = await run.RunAsync(seed: 1);
+
+        Assert.That(result.Patients!.Dropped, Is.EqualTo(150).Within(5));
+        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.Match(@"About 2\d\d patients trained without"));
+    }
+
+    [Test]
+    public void A_job_that_has_lost_over_a_fifth_of_its_patients_stops_before_its_first_step()
+    {
+        var run = Open("binary", "", isLost: row => row % 20 < 6);
+
+        Assert.That(() => run.RunAsync(seed: 1), Throws.TypeOf<FaultException>().With.Message.Contain("FA-4154"));
+        Assert.That(_runner.Blocks, Is.Zero);
+    }
+
+    [Test]
+    public async Task Patients_who_are_not_selected_cost_the_same_files_and_blocks()
+    {
+        const string Keys = "evaluation.held-out = 0, training.rounds = 1, where = ";
+        await Open("binary", $"{Keys}\"sick | !sick\"", isLost: _ => false).RunAsync(seed: 1);
+        var ofAll = _runner;
+
+        await Open("binary", $"{Keys}\"sick & !sick\"", isLost: _ => false).RunAsync(seed: 1);
+
+        Assert.That(_runner.Read, Is.EquivalentTo(ofAll.Read));
+        Assert.That(_runner.Blocks, Is.EqualTo(ofAll.Blocks));
+    }
+
+    [TestCase("inputs = [scan, outline]")]
+    [TestCase("target = outline")]
+    [TestCase("dictionary.scan { type = category, values = [a, b] }")]
+    public void A_network_that_was_exported_for_other_columns_is_refused(string keys) =>
+        Assert.That(() => Open("binary", keys, isLost: _ => false), Throws.TypeOf<FaultException>());
+
+    private static Column CreateColumn(string name, Func<int, string> read)
+    {
+        var texts = Enumerable.Range(0, Rows).Select(read).ToList();
+        ImmutableArray<string> words = [.. texts.Distinct()];
+        return new Column(name, [.. texts.Select(text => words.IndexOf(text))], words);
+    }
+
+    private NoisyRun Open(string outcome, string keys, Func<int, bool> isLost)
+    {
+        var job = JobFile.Of($$""""
+            job {
+              name = network, patients = 1500, inputs = [scan], target = {{(outcome == "mask" ? "outline" : "sick")}}
+              model { kind = torch, file = """{{MadeUpNetwork.Write(_folder, outcome)}}""" }
+              dictionary { scan.type = file, outline.type = file, sick.type = boolean }
+              privacy { mode = patient-distributed, epsilon = 8, delta = 1e-6 }
+              {{keys}}
+            }
+            """", "job.conf", []).Read();
+        var run = AnalysisRun.Open(job.Compile(), AnalysisCatalog.BuiltIn.Create);
+        var facts = ((ITableModel)run.Model!).Facts;
+        _runner = new MadeUpNetwork(facts.Network!, drift: 0);
+        Column[] columns =
+        [
+            CreateColumn("hospital", row => $"h{row / 1000}"),
+            CreateColumn("patient", row => $"p{row / 2}"),
+            CreateColumn("scan", row => isLost(row) ? "lost" : $"{row % 2 * 4 - 2}"),
+            CreateColumn("outline", row => $"{row % 2}"),
+            new("sick", [.. Enumerable.Range(0, Rows).Select(row => row % 2)]),
+        ];
+        var cohort = Cohort.Of(new Table([.. columns], Rows), null, new KeyedHoldout([0]), where: "");
+        var trainers = cohort.Hospitals.ToDictionary(own => own.Hospital,
+            ITrainer (own) => new NetworkTrainer(_runner, facts, own) { Draw = MadeUpNetwork.DrawByContent });
+        return new NoisyRun(run, cohort, trainers) { MayDropPatients = true };
+    }
+}
