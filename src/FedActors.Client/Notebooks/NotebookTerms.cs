@@ -1,8 +1,14 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
 using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Notebooks;
 

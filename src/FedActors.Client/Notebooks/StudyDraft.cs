@@ -6,6 +6,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Learning;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 

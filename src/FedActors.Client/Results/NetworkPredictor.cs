@@ -6,6 +6,7 @@ using FedActors.Data.Networks;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;

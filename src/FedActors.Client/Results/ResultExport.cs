@@ -37,7 +37,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
         {
             var graph = await OperatorClient.FetchFileAsync(hub, terms.Study, network, cancel);
-            export = export with { Graph = graph.Memory };
+            export = export with { Graph = graph.AsMemory() };
         }
         export.Write(folder, progress);
         var outdated = FindOutdated(opened.Evidence, study);

@@ -5,6 +5,7 @@ using FedActors.Client.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

@@ -1,3 +1,4 @@
+using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Identity;
 

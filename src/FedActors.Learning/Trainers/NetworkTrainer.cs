@@ -92,7 +92,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelFacts model, Hosp
         if (_readable is null)
         {
             int[] rows = [.. own.Train.Rows, .. own.Test.Rows, .. own.Validation.Rows];
-            _readable = own.Select(all => all, await Network.RemoveUnreadableAsync(own.Train.Table, rows, stop));
+            _readable = own.MoveTo(await Network.RemoveUnreadableAsync(own.Train.Table, rows, stop));
         }
         return choose(_readable).Usable(_model.Design, onlyLearnable: true);
     }

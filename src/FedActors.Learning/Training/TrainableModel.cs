@@ -38,9 +38,6 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>Whether a hospital's update counts with its patients, up to the job's weight cap.</summary>
     public bool HasWeightCap => !plan.IsExactFit && !plan.IsDpAuto;
 
-    /// <summary>False for a script that only gives the gradients of single patients.</summary>
-    public bool CanTrainAlone => !(plan.Model.IsProgram && plan.HasNoise);
-
     /// <summary>Whether patients who do not train can change the weights: they choose the round, or a program may
     /// use them.</summary>
     public bool NeedsOtherPatients => plan.Model.IsProgram || plan.Evaluation.Selects;

@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;

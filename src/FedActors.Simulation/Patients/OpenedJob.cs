@@ -88,12 +88,13 @@ public sealed record OpenedJob(
                 "Name the folder of the images with --data, or in Python with files=. The column must have paths "
                 + "relative to that folder. fedactors.read_image says why a file cannot be read."));
 
-        var hospitals = Cohort.Hospitals.Select(
-            one => one with { Train = Move(one.Train), Test = Move(one.Test), Validation = Move(one.Validation) });
-        var cohort = Cohort with { Hospitals = [.. hospitals], OfNoHospital = Move(Cohort.OfNoHospital) };
-        return this with { Cohort = cohort with { Table = table }, Runner = runner };
-
-        Records Move(Records records) => records with { Table = table };
+        var cohort = Cohort with
+        {
+            Hospitals = [.. Cohort.Hospitals.Select(one => one.MoveTo(table))],
+            OfNoHospital = Cohort.OfNoHospital with { Table = table },
+            Table = table,
+        };
+        return this with { Cohort = cohort, Runner = runner };
     }
 
     /// <summary>Patients for the job's program.</summary>

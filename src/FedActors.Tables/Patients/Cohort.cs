@@ -27,6 +27,14 @@ public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records
         return this with { Train = Train.Where(row => lots[row] >= limit), Validation = validation };
     }
 
+    /// <summary>The same patients in a table with the same rows.</summary>
+    public HospitalRecords MoveTo(Table table) => this with
+    {
+        Train = Train with { Table = table },
+        Test = Test with { Table = table },
+        Validation = Validation with { Table = table },
+    };
+
     /// <summary>The records that a filter keeps, with the columns of <paramref name="table"/>.</summary>
     public HospitalRecords Select(Func<Records, Records> filter, Table table)
     {
