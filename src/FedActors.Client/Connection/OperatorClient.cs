@@ -48,8 +48,9 @@ public static class OperatorClient
             var passed = node.Person is null
                 ? ShowUnchecked(reply.Document)
                 : await CheckAsync(node, check => check.Check(request, reply, seen), cancel);
-            if (request is RequestWithFiles { Files: [_, ..] files })
-                await SendFilesAsync(node, NameStudy(passed.Document), files, cancel);
+            if (request is RequestWithFiles { Files: [_, ..] files }
+                && await SendFilesAsync(node, NameStudy(passed.Document), files, cancel))
+                passed = passed with { Document = MarkAsNew(passed.Document) };
             if (node.Opener is { } opener)
                 passed = passed with { Document = await opener.CompleteAsync(passed.Document, cancel) };
             yield return passed with { Text = ReplyText.Write(request, passed.Document, node.Clock.GetUtcNow()) };
@@ -144,15 +145,19 @@ public static class OperatorClient
     private static string NameStudy(HubReply accepted) =>
         accepted is JobAccepted job ? job.Job.Split('.')[0] : ((StudyDetails)accepted).Name;
 
-    private static async Task SendFilesAsync(
+    // A repeated command that completes an upload has changed something.
+    private static HubReply MarkAsNew(HubReply accepted) =>
+        accepted is JobAccepted job ? job with { New = true } : (StudyDetails)accepted with { New = true };
+
+    // Returns whether the hub has lacked a file.
+    private static async Task<bool> SendFilesAsync(
         HubEndpoint node, string study, IEnumerable<AttachedFile> files, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                await SendLackingFilesAsync(node, $"files/{study}", files, cancel);
-                return;
+                return await SendLackingFilesAsync(node, $"files/{study}", files, cancel);
             }
             catch (FaultException e)
                 when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady && attempt < MaxUploadAttempts)
@@ -165,17 +170,19 @@ public static class OperatorClient
     }
 
     // Whatever the hub lists, it gets only files that the person has just signed for.
-    private static async Task SendLackingFilesAsync(
+    private static async Task<bool> SendLackingFilesAsync(
         HubEndpoint node, string path, IEnumerable<AttachedFile> files, CancellationToken cancel)
     {
         var answer = await HubExchange.GetAsync(node, path, progress: null, cancel);
         var lacking = Encoding.ASCII.GetString(answer.Span).Split('\n');
         var ownFirst = files.OrderBy(file => file.Content is null).DistinctBy(file => file.Sha256);
-        foreach (var file in ownFirst.Where(file => lacking.Contains($"{file.Sha256}")))
+        var wanted = ownFirst.Where(file => lacking.Contains($"{file.Sha256}")).ToList();
+        foreach (var file in wanted)
         {
             var progress = node.Progress.FollowTransfer($"Uploading the file {file.Name}");
             await HubExchange.PutAsync(node, path, file.Content ?? throw DescribeLack(file), progress, cancel);
         }
+        return wanted.Count > 0;
     }
 
     private static FaultException DescribeLack(AttachedFile file) => new(new Fault(JobFaults.FileNotAtHub,

@@ -171,7 +171,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         try
         {
             return JudgeRevision(job) ?? JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStanding(job, study)
-                ?? JudgeSource(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
+                ?? JudgeSource(job) ?? JudgeNetwork(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
@@ -192,6 +192,12 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         ? null
         : Refuse(job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
             + "the version of FedActors that this hospital has.");
+
+    // Otherwise a job could run the network of another study, by naming its hash.
+    private RequestVerdict? JudgeNetwork(JobEntry job) =>
+        Read(job).Limits.RunsNetwork && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is null
+            ? Refuse(job, JobFaults.CannotRunNetwork, "The job does not bring the file of its network.")
+            : null;
 
     private RequestVerdict? JudgeRestore(JobEntry job, StudyEntry study)
     {

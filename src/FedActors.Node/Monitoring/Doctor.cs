@@ -5,12 +5,15 @@ using System.Net.Sockets;
 using FedActors.Core.Privacy;
 using FedActors.Data;
 using FedActors.Data.Faults;
+using FedActors.Data.Networks;
+using FedActors.Data.Processes;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
+using FedActors.Learning.Networks;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
@@ -315,6 +318,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             Fail("incidents", [.. incidents.Select(incident => incident.ToFault())]);
         foreach (var note in patients?.Notes ?? [])
             Add("note", note);
+        foreach (var environment in hospital.Environments)
+            await CheckEnvironmentAsync(environment);
         if (hospital.Privacy is { } privacy)
             CheckPrivacy(privacy, patients, book, isRunning);
         else
@@ -331,6 +336,19 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             return;
         foreach (var hub in hospital.ChooseHubs(identity.Members.List.Hubs))
             await CheckHubAsync(hub, hospital, identity);
+    }
+
+    private async Task CheckEnvironmentAsync(PythonEnvironment environment)
+    {
+        var check = $"environment {environment.Name}";
+        var report = await EnvironmentCheck.RunAsync(environment, CancellationToken.None);
+        if (report.Fault is { } fault)
+            Fail(check, fault);
+        else if (EnvironmentCheck.HasSandbox)
+            Add(check, $"{report.Versions}, in the sandbox");
+        else
+            Add(check, Health.Warn, $"{report.Versions}, WITHOUT a sandbox", NetworkFaults.EnvironmentUnfit,
+                "On Linux, install bubblewrap and allow user namespaces. Then remove sandbox = optional.");
     }
 
     private void CheckStudy(HospitalNode plan, StudyEntry study)

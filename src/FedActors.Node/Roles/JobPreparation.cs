@@ -47,6 +47,8 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private volatile Dictionary<Digest, Fault?> _obstacles = [];
     private Task _work = Task.CompletedTask;
 
+    private NetworkReadiness Networks => field ??= new(hospital.Started, _stop.Token) { OnChecked = Wake };
+
     /// <summary>Begins the work.</summary>
     public void Start() => _work = Task.Run(RunAsync);
 
@@ -118,13 +120,16 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private bool IsUnfinished(JobEntry job) => _asked.Contains(job.Hash) || _asked.Contains(job.Signed.Job.Hash)
         || job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, KeptFile.Result));
 
+    // A job that has begun has passed these checks. A busy machine must not make it fail now.
     private Fault? Check(FileDemand demand)
     {
         if (demand.IsAboveLimit)
             return AboveLimit;
+        if (!demand.HasBegun && Networks.CheckEnvironment(demand.Job, undecided: InTransit) is { } unfit)
+            return unfit;
         if (FindLacking(demand.Job.Terms) is not null)
             return InTransit;
-        return null;
+        return demand.HasBegun ? null : Networks.CheckDescription(demand.Job);
     }
 
     private AttachedFile? FindLacking(JobTerms job) => job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));

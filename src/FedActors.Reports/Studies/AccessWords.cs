@@ -152,6 +152,11 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
                     + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
         if (Name(job => job.Limits.RunsProgram) is [_, ..] programs)
             yield return NameRisk("PROGRAM", programs, "A program of the hospital reads the patients.");
+        if (Name(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
+            yield return NameRisk("NETWORK", networks,
+                "A crafted network can be slower if one patient has a certain value, so its duration can reveal that "
+                + "value. Your node avoids the known slow operations, but that is no proof. Nobody can see it on this "
+                + "page, and epsilon does not cover it.");
         if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] heirs)
             yield return NameRisk(
                 "EARLIER MODEL", heirs, "A job's noise does not protect the model that the job starts from.");
@@ -162,8 +167,8 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
         if (Name(job => !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] users)
             yield return NameRisk("GIVEN MODEL", users,
                 "A job without noise uses a model that this page cannot show. A crafted one can single out patients."
-                    + (plan.Explore.Jobs > 0 ? "" : " The node accepts it only from your policy, or from jobs that "
-                        + "you have seen."));
+                    + (plan.Explore.Jobs > 0 ? "" : " If it comes from an earlier job of this study, the node "
+                        + "requires that you have seen that job."));
     }
 
     private string DescribeOwnFigures()

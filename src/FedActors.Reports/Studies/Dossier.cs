@@ -82,12 +82,20 @@ public static class Dossier
             + $"at any time, and can choose to see each result first. {string.Join(' ', words.DescribeOtherJobs())}"),
         new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
             + "approval holds only for the keys that the officer has seen."),
-        new("Code", words.Planned.Any(job => job.Limits.RunsProgram)
-            ? "A job names a program that the hospital has installed. It brings no code of its own."
-            : "No planned job runs a program. Each uses a small language over the declared columns."),
+        new("Code", DescribeCode(words)),
         new("Secure aggregation", "Each hospital masks its sums. See \"Who can read what\"."),
         .. words.Access.ListProtections(),
     ];
+
+    private static string DescribeCode(StudyWords words)
+    {
+        if (words.Planned.Any(job => job.Limits.RunsProgram))
+            return "A job names a program that the hospital has installed. It brings no code of its own.";
+        if (words.Planned.Any(job => job.Limits.RunsNetwork))
+            return "A job brings a network as a graph of tensor operations, and no code. The node's own runner "
+                + "computes it with PyTorch, in a sandbox unless the hospital has waived that.";
+        return "No planned job runs a program. Each uses a small language over the declared columns.";
+    }
 
     private static IEnumerable<Fact> ListConnections() =>
     [

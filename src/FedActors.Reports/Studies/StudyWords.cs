@@ -2,9 +2,12 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Studies;
 using FedActors.Learning;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Wording;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports.Studies;
 
@@ -106,6 +109,8 @@ public sealed class StudyWords(
             facts.Add(words.DefinePopulation(population));
         if (settings.Where.Length > 0)
             facts.Add(new("Filter", $"only the patients for whom {words.Write(settings.Where)}."));
+        if (job.Run.Model is ITableModel { Facts: { Network: not null } model })
+            facts.AddRange(DescribeNetwork(model, words));
         var changed = new ChangedSettings(words).List(job.Job, analyses.Find(settings.Analysis)!);
         facts.AddRange(changed.Select(setting => setting with { Text = $"{setting.Text}." }));
         facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
@@ -128,6 +133,31 @@ public sealed class StudyWords(
     /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
     public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
         $"{ResultText.Capital(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
+
+    private static IEnumerable<Fact> DescribeNetwork(ModelFacts model, ExpressionWords words)
+    {
+        var network = model.Network!;
+        if (!network.Images.IsEmpty)
+            yield return new("Its images", $"{string.Join("; ", network.Images.Select(DescribeImage))}.");
+        if (!network.Terms.IsEmpty)
+            yield return new("Its other inputs", $"{string.Join(", ", network.Terms.Select(Quotation.Quote))}.");
+        yield return new("Its outcome", network switch
+        {
+            { Mask: { } mask } => $"the mask {DescribeImage(mask)}.",
+            { Outcome: OutcomeKind.Class } => $"one of {network.Outputs} classes.",
+            { Outcome: OutcomeKind.Binary } => "yes or no.",
+            _ => "a number.",
+        });
+        yield return new("Kinds of layers", $"{string.Join(", ", network.Layers.DefaultIfEmpty("none"))}.");
+        yield return new("Weights", $"{model.Layout.Length:#,0} trained, {network.FrozenWeights:#,0} frozen.");
+
+        string DescribeImage(ImageColumn image)
+        {
+            var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
+            var window = image.Window is [var low, var high] ? $", in the window from {low} to {high}" : "";
+            return $"{words.Name(image.Column)}, as {size}{window}";
+        }
+    }
 
     private static Fact DescribeFile(AttachedFile file) =>
         new($"File {Quotation.Quote(file.Name)}", $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}.");

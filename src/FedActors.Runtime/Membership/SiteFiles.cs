@@ -73,7 +73,7 @@ public sealed class SiteFiles(string folder)
             #     query = "SELECT patient_id AS patient, age, systolic, outcome FROM 'patients.csv'"
             #   }
             # }
-            # For PyTorch networks, name a Python with torch, pillow, pydicom and nibabel. 'fedactors doctor' checks it.
+            # For networks, name a Python with torch, numpy, pillow, pydicom and nibabel. 'fedactors doctor' checks it.
             # environments.default { python = /opt/torch/bin/python3, gpus = 0, memory = 16G }
           }
         }

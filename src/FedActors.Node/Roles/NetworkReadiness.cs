@@ -1,0 +1,99 @@
+using System.Diagnostics;
+using FedActors.Core.Steps;
+using FedActors.Data.Networks;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Node.Roles;
+
+/// <summary>Finds out whether a hospital can run the network of a job. It executes nothing of the job, and never waits
+/// for a process. Not thread-safe.</summary>
+/// <param name="stop">Ends the checks of environments.</param>
+internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop)
+{
+    private const int MaxRemembered = 1024;
+
+    // The operator may install a missing package while the node runs.
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
+
+    private readonly LimitedCache<Digest, ModelFacts?> _models = new(MaxRemembered);
+    private readonly LimitedCache<Digest, Fault?> _descriptions = new(MaxRemembered);
+    private readonly Dictionary<string, Trial> _trials = [];                    // by the name of the environment
+
+    /// <summary>Hears that the check of an environment has ended.</summary>
+    public required Action OnChecked { get; init; }
+
+    /// <summary>Why the job's environment cannot run it. Null if it can, or if the job has no network.</summary>
+    /// <param name="undecided">The answer until the environment's first check has ended.</param>
+    public Fault? CheckEnvironment(CompiledJob job, Fault undecided)
+    {
+        if (FindModel(job) is not { Environment: var name })
+            return null;
+        if (node.Settings.Environments.FirstOrDefault(one => one.Name == name) is not { } environment)
+            return Refuse(EnvironmentCheck.DescribeMissing(name));
+        if (!_trials.TryGetValue(name, out var trial) || trial.IsDue)
+        {
+            var check = Task.Run(async () => Refuse((await EnvironmentCheck.RunAsync(environment, stop)).Fault));
+            _ = check.ContinueWith(_ => OnChecked(), TaskScheduler.Default);
+            trial = _trials[name] = new Trial(check, Earlier: trial?.Fault ?? undecided);
+        }
+        return trial.Fault;
+    }
+
+    /// <summary>A fault if the job's description of its network is not true. Its files must have arrived.</summary>
+    public Fault? CheckDescription(CompiledJob job)
+    {
+        if (FindModel(job) is not { } model || job.Terms.FindFile(AttachedFile.Network) is not { } graph)
+            return null;
+        var path = new FileStore(node.Data).Locate(job.Terms.Study, graph);
+        return _descriptions.GetOrAdd(job.Hash, () => Refuse(CheckFile(path, model)));
+    }
+
+    // The fault leaves the hospital, and its place is a path there.
+    private static Fault? Refuse(Fault? cause) =>
+        cause is null ? null : new Fault(JobFaults.CannotRunNetwork, PeerText.Safe(cause.What), "", cause.Fix);
+
+    private static Fault? CheckFile(string path, ModelFacts model)
+    {
+        try
+        {
+            return NetworkFile.Check(path, model);
+        }
+        // A stranger's file can cause any exception, and must not stop the checks of other jobs.
+        catch (Exception e)
+        {
+            return new Fault(JobFaults.CannotRunNetwork,
+                $"The network's file cannot be read: {UnexpectedError.Locate(e)}.", "", "Export the network again.");
+        }
+    }
+
+    private ModelFacts? FindModel(CompiledJob job) => _models.GetOrAdd(job.Hash, () =>
+    {
+        try
+        {
+            var model = AnalysisRun.Open(job, node.Analyses.Create).Model;
+            return model is ITableModel { Facts: { Network: not null } facts } ? facts : null;
+        }
+        catch (FaultException)
+        {
+            return null;                                                        // the judge refuses such a job
+        }
+    });
+
+    /// <param name="Earlier">The answer while the check runs.</param>
+    private sealed record Trial(Task<Fault?> Check, Fault Earlier)
+    {
+        private readonly Stopwatch _age = Stopwatch.StartNew();
+
+        public Fault? Fault => Check.IsCompletedSuccessfully ? Check.Result : Earlier;
+
+        public bool IsDue => Check.IsCompleted && Fault is not null && _age.Elapsed > RetryInterval;
+    }
+}
