@@ -1,0 +1,110 @@
+using System.Text.Json;
+using FedActors.Client.JobFiles;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
+using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Node.Tests;
+
+/// <summary>What a hospital finds out about a network before its approval. No node and no PyTorch runs.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class NetworkApprovalTests : IDisposable
+{
+    private const string Private = "privacy { mode = patient-distributed, epsilon = 1 }";
+    private const string Dictionary = "dictionary { scan { type = file, label = X-ray }, y.type = boolean }";
+
+    private static readonly StudyPlan Plan = PaperStudy.Plan("ward", MadeUpStudy.NameHospitals(3));
+    private static readonly Fault Undecided = new(JobFaults.FilesInTransit, "", "", "");
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [TestCase(Private, "private", "NETWORK, START WEIGHTS")]
+    [TestCase("", "trusted", "TRAINING WITHOUT NOISE")]
+    public void The_page_describes_a_planned_network_with_its_files_and_risks(string keys, string level, string risks)
+    {
+        var node = WriteNode("");
+        var job = Compile(keys);
+        var study = new SignedStudy(default, Plan with { Jobs = [job] }, "rita", new(new byte[Signature.Size]));
+        new StudyBookFile(node.Data).Write(_ => new StudyEvent.StudyReceived(default, study, Plan.Hospitals[0]));
+
+        var page = ApprovalPage.Write(new DataOfficer(node, "Dr. Ode", TimeProvider.System).Glance(Plan.Name));
+
+        Assert.That(page.Sections[0].Heading, Does.EndWith(level));
+        Assert.That(page.Sections[0].Facts.Select(fact => fact.Name), Is.SupersetOf(risks.Split(", ")));
+        Assert.That(page.Sections.SelectMany(section => section.Facts).Single(fact => fact.Name == "cnn").Text,
+            Does.Contain("1 channel of 8 × 8").And.Contain("convolution").And.Contain("3 trained, 2 frozen")
+                .And.Contain($"12 bytes, SHA-256 {job.Terms.Weights}"));
+    }
+
+    [TestCase("environments.gpu.python = python3")]
+    [TestCase("environments.default.python = /no/python")]
+    public void A_node_without_the_jobs_environment_says_so(string keys)
+    {
+        var readiness = new NetworkReadiness(WriteNode(keys), default) { OnChecked = () => { } };
+        var job = Compile(Private);
+
+        Assert.That(() => readiness.CheckEnvironment(job, Undecided)?.Number,
+            Is.EqualTo(JobFaults.CannotRunNetwork).After(60_000, 20));
+    }
+
+    [Test]
+    public async Task A_description_that_is_not_true_is_found()
+    {
+        var node = WriteNode("");
+        var job = Compile(Private);
+        var graph = job.Terms.FindFile(AttachedFile.Network)!;
+        await new FileStore(node.Data).ReceiveAsync(Plan.Name, graph, _ => Task.FromResult(graph.Content?.ToArray()));
+        var lie = CompiledJob.Seal(job.Terms, job.Settings.Replace("[1,8,8]", "[1,4,4]", StringComparison.Ordinal));
+        var readiness = new NetworkReadiness(node, default) { OnChecked = () => { } };
+
+        Assert.That(readiness.CheckDescription(job), Is.Null);
+        Assert.That(readiness.CheckDescription(lie)?.Number, Is.EqualTo(JobFaults.CannotRunNetwork));
+    }
+
+    [Test]
+    public void An_environment_needs_a_sandbox_by_default_and_a_unit_for_its_memory()
+    {
+        var read = WriteNode("environments.default { python = python3, memory = 16G }").Settings.Environments[0];
+
+        Assert.That((read.Python, read.Memory, read.RequiresSandbox), Is.EqualTo(("python3", 16L << 30, true)));
+        Assert.Throws<FaultException>(() => WriteNode("environments.default { python = python3, memory = 16000 }"));
+    }
+
+    private HospitalNode WriteNode(string keys)
+    {
+        var file = Path.Combine(_folder, "node.conf");
+        File.WriteAllText(file, $$"""
+            node { role = hospital, data = state
+              hospital { datasets.ward { query = "SELECT 1", {{Dictionary}} }
+                {{keys}} } }
+            """);
+        return HospitalNode.Read(file);
+    }
+
+    private CompiledJob Compile(string keys)
+    {
+        const string Network = """
+            {"format":1,"images":[{"column":"scan","shape":[1,8,8]}],"mask":null,"terms":[],"outcome":"binary",
+             "outputs":1,"trained":["head"],"graphs":{"prediction":{"nodes":[{"op":"convolution"}]}}}
+            """;
+        var header = JsonSerializer.SerializeToUtf8Bytes(JsonElement.Parse($$"""
+            {"__metadata__":{"network":{{JsonSerializer.Serialize(Network)}} },
+             "body":{"dtype":"F32","shape":[2],"data_offsets":[0,8]},
+             "head":{"dtype":"F32","shape":[3],"data_offsets":[8,20]} }
+            """));
+        File.WriteAllBytes(
+            Path.Combine(_folder, "net"), [.. BitConverter.GetBytes(header.LongLength), .. header, .. new byte[20]]);
+        var text = $$"""
+            job { name = cnn, target = y, inputs = [scan], model { kind = torch, file = net }, {{Dictionary}}
+              {{keys}} }
+            """;
+        return JobSubmission.Prepare(JobFile.Of(text, Path.Combine(_folder, "job.conf"), []), Plan).Job;
+    }
+}
