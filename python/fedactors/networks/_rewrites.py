@@ -7,7 +7,7 @@ It may call PyTorch, which is traced in turn. Its result needs the right numbers
 from __future__ import annotations
 
 from functools import partial, reduce
-from itertools import product
+from itertools import accumulate, product
 from math import inf, log, nan, pi, prod
 
 import torch
@@ -46,6 +46,7 @@ REWRITES = {
     "hardtanh": lambda t, x, low=-1, high=1: torch.where(x >= high, high, torch.where(x <= low, low, x)),
     "leaky_relu": lambda t, x, slope=0.01: t.emit("leaky_relu", x, slope=float(slope)),
     "_prelu_kernel": lambda t, x, slope: x.relu() + slope * (x - x.relu()),
+    "log_sigmoid_forward": lambda t, x: torch.stack([x, torch.zeros_like(x)]).log_softmax(0)[0],
     "gt": lambda t, a, b: t.emit("lt", b, a),
     "ge": lambda t, a, b: t.emit("le", b, a),
     "ne": lambda t, a, b: (a == b) == 0,
@@ -68,6 +69,8 @@ REWRITES = {
     "argmin": lambda t, x, dim=None, *_: (-x).argmax(dim),
     "any": lambda t, x, dims=None, *_: x.bool().amax(_list_dims(x, dims)),
     "prod": lambda t, x, dim=None, *_, **__: reduce(torch.mul, x.flatten() if dim is None else x.unbind(dim)),
+    "cumprod": lambda t, x, dim, **_: torch.stack(list(accumulate(x.unbind(dim), torch.mul)), dim),
+    "_cdist_forward": lambda t, a, b, order, _: _norm(t, a.unsqueeze(-2) - b.unsqueeze(-3), order, -1),
     "std": lambda t, *args, **options: _var(t, *args, **options).sqrt(),
     "var_mean": lambda t, x, dims=None, **options: (_var(t, x, dims, **options), x.mean(dims)),
     "topk": lambda t, x, k, dim=-1, largest=True, *_: [part.narrow(dim, 0, k) for part in x.sort(dim, largest)],
@@ -75,6 +78,7 @@ REWRITES = {
     "rand_like": lambda t, x, **_: t.draw(x.shape),
     "randn": lambda t, shape, **_: (-2 * (1 - t.draw(shape)).log()).sqrt() * (2 * pi * t.draw(shape)).cos(),
     "randn_like": lambda t, x, **_: torch.randn(x.shape),
+    "randperm": lambda t, count, **_: t.draw([count]).argsort(),
     "uniform": lambda t, x, low=0, high=1, **_: low + (high - low) * t.draw(x.shape),
     "exponential": lambda t, x, rate=1, **_: t.draw(x.shape).clamp_min(2**-25).log() / -rate,
     "bernoulli": lambda t, x, p=None, **_: t.draw(x.shape) < (x if p is None else p),
@@ -244,6 +248,13 @@ def _sort(t, x, dim=-1, descending=False, stable=None):
     return x.gather(dim, index), index
 
 
+@_rewrites("median")
+def _median(t, x, dim=None, *_):
+    if dim is None:
+        return x.flatten().median(0).values
+    return [part.select(dim, (x.shape[dim] - 1) // 2) for part in x.sort(dim)]
+
+
 @_rewrites("nll_loss_forward nll_loss2d_forward")
 def _nll_loss(_, t, x, target, weight, reduction, ignored):
     if weight is not None and reduction == _MEAN and target.numel() == 1 and weight.min() != weight.max():
@@ -304,13 +315,13 @@ def _index(_, t, x, indices):
 
 
 @_rewrites("index_put")
-def _index_put(t, x, indices, values, accumulate=False):
+def _index_put(t, x, indices, values, adds=False):
     *skipped, mask = indices
     if mask.dtype == torch.bool and values.numel() == 1 and all(index is None for index in skipped):
         mask = mask.reshape(*mask.shape, *[1] * (x.dim() - len(skipped) - mask.dim()))
-        return torch.where(mask, x + values if accumulate else values, x)
+        return torch.where(mask, x + values if adds else values, x)
     places = torch.ops.aten.index(torch.arange(x.numel()).view(x.shape), indices)
-    scatter = torch.scatter_add if accumulate else torch.scatter
+    scatter = torch.scatter_add if adds else torch.scatter
     return scatter(x.flatten(), 0, places.flatten(), values.expand(places.shape).flatten()).view(x.shape)
 
 
@@ -365,6 +376,11 @@ def _convolution(t, x, weight, bias, stride, padding, dilation, transposed, outp
     if transposed:
         y = _pad(t, y, [-width for width in excess])
     return _scale_channels(y, None, bias)
+
+
+@_rewrites("_trilinear")
+def _bilinear(t, a, weight, b, *_):
+    return torch.einsum("ni,oij,nj->no", a, weight, b)
 
 
 def _scale_channels(x, weight, bias):

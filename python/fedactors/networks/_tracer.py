@@ -26,6 +26,7 @@ _READS_VALUE = (
     "Use torch.where(condition, a, b). To augment images, use random_flip and random_affine of fedactors.torch.")
 _UNSET = {"empty", "empty_like", "empty_strided", "empty_permuted", "new_empty", "new_empty_strided"}
 _USES_ONLY_SHAPE = {"zeros_like", "ones_like", "full_like", "new_zeros", "new_ones", "new_full", "is_same_size"}
+_READERS = [getattr(torch.Tensor, name) for name in ["tolist", "numpy", "__array__", "__dlpack__", "__float__"]]
 _MAX_DEPTH = 20
 
 
@@ -127,6 +128,9 @@ class Tracer(TorchDispatchMode):
         if target.numel() == 0:
             return target
         value = _list_tensors(self._rewrite(name, pure, args, kwargs))[0]
+        if target.requires_grad and not torch.is_grad_enabled():
+            # Autograd does not see this write, so the gradient flows to the old value.
+            value = self.emit("add", value, self.emit("sub", target, self.emit("detach", target)))
         self.memory.write(target, self.memory.read(value.expand(target.shape)))
         return target.copy_(value) if is_random else func(*args, **kwargs)
 
@@ -183,8 +187,12 @@ class _PythonCalls(TorchFunctionMode):
         self._memory = memory
 
     def __torch_function__(self, func, types, args=(), kwargs=None):
-        if func in (torch.Tensor.tolist, torch.Tensor.numpy, torch.Tensor.__array__) and self._memory.varies(args[0]):
+        if func in _READERS and self._memory.varies(args[0]):
             raise ExportError(_READS_VALUE)
+        if func in (torch.tensor, torch.as_tensor, torch.Tensor.new_tensor):
+            listed = _list_tensors([argument for argument in args if not torch.is_tensor(argument)])
+            if any(map(self._memory.varies, listed)):
+                raise ExportError("torch.tensor would freeze the values of a made-up row here. Use torch.stack.")
         if func is torch.nn.functional.one_hot and self._memory.varies(args[0]):
             func = _one_hot
         return func(*args, **(kwargs or {}))

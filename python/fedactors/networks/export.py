@@ -110,14 +110,17 @@ class _Definition:
         self.model.eval()
         return self._call_model(batch[:-1], self.output_shape)
 
-    def compute_loss(self, *batch: torch.Tensor) -> torch.Tensor:
+    def call_in_training(self, batch: Sequence[torch.Tensor]) -> torch.Tensor:
         self.model.train()
         for module in self.model.modules():
             if isinstance(module, _NormBase):
                 module.eval()
-        *inputs, target = self._augment(batch) if self.augment else batch
-        shape = target.shape[1:] if self.outcome == "mask" else self.output_shape
-        loss = self.call_loss(self._call_model(inputs, shape), target)
+        *inputs, target = batch
+        return self._call_model(inputs, target.shape[1:] if self.outcome == "mask" else self.output_shape)
+
+    def compute_loss(self, *batch: torch.Tensor) -> torch.Tensor:
+        changed = self.call_augment(batch)
+        loss = self.call_loss(self.call_in_training(changed), changed[-1])
         if not torch.is_tensor(loss) or loss.numel() != 1:
             raise ExportError("The loss must be a tensor with one number. Return its mean.", find_definition(self.loss))
         if not loss.requires_grad:
@@ -129,7 +132,9 @@ class _Definition:
     def call_loss(self, output: torch.Tensor, target: torch.Tensor) -> torch.Tensor:
         return self.loss(output, target if self.outcome == "class" else target.float().reshape(output.shape))
 
-    def _augment(self, batch: Sequence[torch.Tensor]) -> list[torch.Tensor]:
+    def call_augment(self, batch: Sequence[torch.Tensor]) -> Sequence[torch.Tensor]:
+        if self.augment is None:
+            return batch
         places = list(range(self.image_count))
         if self.outcome == "mask":
             places.append(len(batch) - 1)
@@ -273,25 +278,33 @@ def _refuse_mixing_layers(definition: _Definition) -> None:
         outputs = {}
 
         def keep(module, _, output):
-            if torch.is_tensor(output) and output.shape[:1] == (3,):
-                outputs[module] = output[1].clone()
+            if isinstance(output, tuple) and output:
+                output = output[0]
+            if module in names and torch.is_tensor(output) and output.shape[:1] == (3,):
+                outputs[module] = output[0].clone()
 
+        torch.default_generator.manual_seed(1)
+        batch = definition.call_augment(batch)
         with nn.modules.module.register_module_forward_hook(keep):
-            outputs[definition.model] = definition.predict(*batch)[1]
-        return outputs
+            outputs[definition.model] = definition.call_in_training(batch)[0]
+        return torch.cat([tensor[0].flatten() for tensor in batch]), outputs
 
     one, other = definition.make_batch(3), definition.make_batch(3)
     for source, target in zip(one, other):
-        target[1] = source[1]
+        target[0] = source[0]
     try:
-        first, second = watch(one), watch(other)
+        first_row, first = watch(one)
+        second_row, second = watch(other)
     except (RuntimeError, ValueError, AssertionError):
-        return  # the model is written for one row
-    if _differs(first[definition.model], second[definition.model]):
-        layer = next(module for module in first if module in names and _differs(first[module], second[module]))
+        return  # the code is written for one row
+    problem = "mixes the rows of a batch, but each row is computed alone."
+    if definition.augment and _differs(first_row, second_row):
+        warnings.warn(f"augment {problem} So a mean is that of one image, and mixup has no effect.")
+    elif _differs(first[definition.model], second[definition.model]):
+        layer = next(module for module in first if _differs(first[module], second[module]))
         raise ExportError(
-            f"'{names[layer]}' ({type(layer).__name__}) mixes the rows of a batch, but each row is computed alone. "
-            "Compute nothing across dimension 0, and give attention and recurrent layers batch_first=True.",
+            f"'{names[layer]}' ({type(layer).__name__}) {problem} Leave out dimension 0, as in "
+            "x.mean((1, 2, 3), keepdim=True), and give attention and recurrent layers batch_first=True.",
             find_definition(layer) or find_definition(definition.model))
 
 

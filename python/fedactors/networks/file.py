@@ -13,7 +13,7 @@ from ._operations import require, require_shape
 
 FORMAT = 1
 CONSTANT = "#"  # begins the name of a tensor that belongs to a graph, and not to the module
-MAX_HEADER_BYTES = 16 << 20
+MAX_HEADER_BYTES = 8 << 20
 _TYPES = {
     "F32": torch.float32, "I64": torch.int64, "I32": torch.int32, "I16": torch.int16, "I8": torch.int8,
     "U8": torch.uint8, "BOOL": torch.bool,
@@ -26,8 +26,8 @@ class NetworkFile:
     def __init__(self, stream: BinaryIO) -> None:
         length = int.from_bytes(stream.read(8), "little")
         require(length <= MAX_HEADER_BYTES, f"The header has more than {MAX_HEADER_BYTES} bytes.")
-        self.tensors = json.loads(stream.read(length))
-        self.description = json.loads(self.tensors.pop("__metadata__")["network"])
+        self.tensors = json.loads(stream.read(length), object_pairs_hook=_to_dict)
+        self.description = json.loads(self.tensors.pop("__metadata__")["network"], object_pairs_hook=_to_dict)
         require(self.description["format"] == FORMAT, "Another version of FedActors has written the network.")
         self._stream = stream
         self._start = 8 + length
@@ -75,6 +75,13 @@ def serialize(description: Mapping[str, Any], tensors: Mapping[str, torch.Tensor
     text = _to_json(header).encode()
     text += b" " * (-len(text) % 8)
     return b"".join([len(text).to_bytes(8, "little"), text, *parts])
+
+
+def _to_dict(pairs: list[tuple[str, Any]]) -> Dict[str, Any]:
+    """Refuses a repeated key, because the node's parser might choose its other value."""
+    entries = dict(pairs)
+    require(len(entries) == len(pairs), "The header repeats a key.")
+    return entries
 
 
 def _to_json(value: Any) -> str:

@@ -10,7 +10,7 @@ import needs_torch
 import torch
 from hostile_graphs import BINARY, EXTREMES
 
-from fedactors.networks._operations import OPERATIONS
+from fedactors.networks._operations import MAX_INDEX, OPERATIONS
 
 SQUARE = [256, 256]
 POOL = [[4, 128, 128]], dict(kernel=[3, 3], stride=[1, 1])
@@ -25,9 +25,9 @@ CALLS = {
     "leaky_relu": ([SQUARE], dict(slope=0.1)),
     "permute": ([SQUARE], dict(dims=[1, 0])),
     "slice": ([SQUARE], dict(dim=1, start=1, length=200)),
-    # These exceed the processor's fast caches.
-    "gather": ([[1 << 20]] * 2, dict(dim=0)),
-    "scatter_add": ([[1 << 20]] * 3, dict(dim=0)),
+    # The longest dimension that an index can reach misses the processor's caches most often.
+    "gather": ([[MAX_INDEX]] * 2, dict(dim=0)),
+    "scatter_add": ([[MAX_INDEX]] * 3, dict(dim=0)),
     "native_layer_norm": ([SQUARE], dict(eps=0.0)),
     "bmm": ([[16, 64, 64]] * 2, {}),
     "convolution": ([[2, 8, 64, 64], [8, 8, 3, 3]], dict(

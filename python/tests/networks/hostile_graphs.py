@@ -29,13 +29,13 @@ class Builder:
         self.tensors = {}
         self.trained = []
 
-    def take(self, shape, source=None, start=None):
+    def take(self, shape, source=None):
         """Returns some numbers of a node, or of the row."""
         source = source or self.row
-        if start is None:
-            start = self.rng.randint(0, max(0, source.size - prod(shape)))
+        start = self.rng.randint(0, max(0, source.size - prod(shape)))
         flat = self.graph.add("view", source, shape=[source.size])
-        return self.graph.add("view", self.graph.add("slice", flat, dim=0, start=start, length=prod(shape)), shape=shape)
+        part = self.graph.add("slice", flat, dim=0, start=start, length=prod(shape))
+        return self.graph.add("view", part, shape=shape)
 
     def add_tensor(self, shape, is_trained):
         name = f"t{len(self.tensors)}"
@@ -66,7 +66,8 @@ class Builder:
         operands = [self.add_operand(shape) for shape in shapes]
         if earlier:
             place = self.rng.randrange(len(shapes))
-            repeated = self.graph.add("expand", earlier, shape=[prod(shapes[place]) // earlier.size + 1, *earlier.shape])
+            copies = prod(shapes[place]) // earlier.size + 1
+            repeated = self.graph.add("expand", earlier, shape=[copies, *earlier.shape])
             operands[place] = self.take(shapes[place], repeated)
         return self.graph.add(op, *operands, **settings)
 
@@ -78,8 +79,8 @@ class Builder:
         prediction = factors if DRAWS in flat.origins else flat
         graphs = {"loss": Program([loss]).describe(), "prediction": Program([prediction]).describe()}
         description = {
-            "format": 1, "images": [{"shape": [self.row.size]}], "mask": None, "terms": [], "outcome": "real",
-            "outputs": result.size, "trained": self.trained, "graphs": graphs}
+            "format": 1, "images": [{"column": "file", "shape": [self.row.size]}], "mask": None, "terms": [],
+            "outcome": "real", "outputs": result.size, "trained": self.trained, "graphs": graphs}
         return serialize(description, self.tensors)
 
 

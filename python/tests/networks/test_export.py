@@ -186,6 +186,8 @@ class OrdinaryNetworks(Case):
 
         self.compare_layers(
             overwrite,
+            Net(lambda x, bilinear: bilinear(x, x.cumprod(1)), nn.Bilinear(6, 6, 2)),
+            lambda x: F.cosine_similarity(x, x + 1) + torch.cdist(x, x + 1).median(1).values,
             lambda x: x * x.detach() + x.data + torch.no_grad()(torch.sin)(x),
             lambda x: (x - x.mean((2, 3), True)) / x.std((2, 3), keepdim=True) + F.normalize(x),
             lambda x: x.clamp(min=1e-6) ** 1.5 + 2**x + (x - 3) ** -3 + x.erf() + x.cos() + x.abs().log10(),
@@ -277,6 +279,7 @@ class Refusals(Case):
         for remedy, code, layer in [
             ("torch.where", "if x.sum()", lambda x: x if x.sum() > 0 else -x),
             ("torch.where", "numpy()", lambda x: torch.tensor(x.detach().numpy())),
+            ("torch.stack", "x.sum() > 0", lambda x: x * torch.tensor([x.sum() > 0])),
             ("Multiply by the mask", "x[x > 0]", lambda x: x + x[x > 0].sum()),
             ("torch.rand", "random.random", lambda x: x.flip(3) if random.random() < 1e-9 else x),
             ("torch.rand", "np.random.rand", lambda x: x + np.random.rand()),
@@ -302,18 +305,18 @@ class Refusals(Case):
             x.register_hook(torch.neg)
             return x
 
-        self.assert_refused("hooks", "write(", around(reverse))
+        self.assert_refused("hooks", "export(", around(reverse))
 
     def test_a_network_that_remembers_rows_is_refused(self):
         layer = Net(lambda x: x + layer.total.add_(x.detach().mean()))
         layer.register_buffer("total", torch.zeros(1))
         self.assert_refused("local variable", "add_", around(layer))
         seen = []
-        self.assert_refused("local variable", "write(", around(lambda x: seen.append(x.detach()) or x + sum(seen)))
+        self.assert_refused("local variable", "export(", around(lambda x: seen.append(x.detach()) or x + sum(seen)))
 
     def test_a_new_batch_norm_is_refused_until_the_helper_replaces_it(self):
         net = around(nn.Sequential(nn.BatchNorm2d(4)))
-        self.assert_refused("replace_batch_norm", "write(", net)
+        self.assert_refused("replace_batch_norm", "export(", net)
         self.compare(replace_batch_norm(net))
 
     def test_class_weights_that_cancel_are_refused(self):
@@ -324,12 +327,18 @@ class Refusals(Case):
         ]:
             self.assert_refused(remedy, "cross_entropy", nn.Linear(3, 2), [], 3, "class", classes=2, loss=loss)
 
-    def test_a_dice_of_the_whole_batch_gets_a_warning(self):
+    def test_rows_that_mix_only_in_training_are_refused(self):
+        layer = Net(lambda x: x + x.roll(1, 0) if layer.training else x)
+        self.assert_refused("'1' (Net)", "def forward", around(layer))
+
+    def test_an_augmentation_or_a_dice_of_the_whole_batch_gets_a_warning(self):
+        with self.assertWarnsRegex(UserWarning, "mixup"):
+            write(around(nn.ReLU()), augment=lambda x: (x + x[torch.randperm(len(x))] + x.flip(0)) / 3)
         with self.assertWarnsRegex(UserWarning, "each mask's Dice"):
             write(nn.Conv2d(1, 1, 1), outcome="mask", loss=lambda o, y: -(o * y).sum() / (o + y).sum())
 
     def test_a_definition_that_does_not_fit_its_job_is_refused(self):
-        self.assert_refused("requires_grad_(True)", "write(", nn.Linear(3, 1).requires_grad_(False), [], 3)
-        self.assert_refused("last layer", "write(", nn.Linear(3, 2), [], 3)
+        self.assert_refused("requires_grad_(True)", "export(", nn.Linear(3, 1).requires_grad_(False), [], 3)
+        self.assert_refused("last layer", "export(", nn.Linear(3, 2), [], 3)
         self.assert_refused("(1, 4)", "layer(x)", Net(lambda x, layer: layer(x), nn.Linear(3, 1)), [], 4)
         self.assert_refused("Return all", "lambda", nn.Conv2d(1, 1, 1), outcome="mask", augment=lambda x, _: x)
