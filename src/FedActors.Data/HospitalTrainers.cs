@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Data.Networks;
 using FedActors.Data.Processes;
 using FedActors.Data.Programs;
+using FedActors.Data.Queries;
+using FedActors.Learning.Export;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -42,7 +46,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), programs.Log);
         var notes = new List<string>();
         var findings = datasets.Select(dataset => data.Check(dataset, holdoutKey, notes)).ToImmutableArray();
-        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms], HasStart = trainers.HasStart };
+        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms] };
     }
 
     /// <inheritdoc />
@@ -77,12 +81,29 @@ public sealed class HospitalTrainers : IAsyncDisposable
         return new JobProgram(new ProgramTrainer(program, listPatients(job), site), turns, _settings);
     }
 
+    /// <summary>The runner of a job's network. It starts no process yet.</summary>
+    /// <exception cref="FaultException">The node lacks the environment, or the file is not that of the job.</exception>
+    internal INetworkRunner OpenRunner(ITableModel job, PatientSource source)
+    {
+        var model = job.Facts;
+        var environment = _settings.Environments.FirstOrDefault(one => one.Name == model.Environment)
+            ?? throw new FaultException(EnvironmentCheck.DescribeMissing(model.Environment));
+        var graph = _settings.FindFile(Digest.Parse(model.Network!.Sha256))
+            ?? throw new FaultException(new Fault(NetworkFaults.NetworkUnfit,
+                "The network's file has not come with the job.", "job.model.file", "Submit the job again."));
+        if (NetworkFile.Check(graph, model) is { } untrue)
+            throw new FaultException(untrue);
+        var task = new RunnerJob(model.Network, graph, source.Folders)
+        {
+            IsPrivate = job.Job.HasNoise,
+            Trains = !job.OnlyEvaluates,
+        };
+        return new PythonRunner(environment, task, text => _settings.Log($"Job {job.Job.Name}: {text}"));
+    }
+
     // Returns what the node's log should say.
     private static ImmutableArray<string> CheckPrograms(HospitalPrograms programs)
     {
-        // A hospital learns of unreadable start weights now, and not from its first job.
-        foreach (var program in programs.All)
-            _ = ProgramFiles.StartOf(program);
         var descriptions = programs.All.Where(program => !program.IsAttached)
             .SelectMany(program => Describe(program, programs.Folder));
         return [.. descriptions, .. programs.All.Select(DescribeMissingIsolation).OfType<string>()];
@@ -121,31 +142,5 @@ public sealed class HospitalTrainers : IAsyncDisposable
             yield return hidden;
         if (Sandbox.DescribeGap(program) is { } gap)
             yield return gap;
-    }
-
-    private bool HasStart(Digest start)
-    {
-        try
-        {
-            return HasPrograms && _settings.ReadAgain().Any(program => StartsFrom(program, start));
-        }
-        catch (FaultException e)
-        {
-            _settings.Log($"New jobs cannot use the training programs: {e.Message}");
-            return false;
-        }
-    }
-
-    private bool StartsFrom(TrainerProgram program, Digest start)
-    {
-        try
-        {
-            return ProgramFiles.StartOf(program) == start;
-        }
-        catch (FaultException e)
-        {
-            _settings.Log(e.Message);
-            return false;
-        }
     }
 }

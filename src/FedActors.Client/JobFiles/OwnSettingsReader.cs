@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -16,9 +17,10 @@ namespace FedActors.Client.JobFiles;
 /// record. This class adds the few types that have a form of their own, or that name a file.</summary>
 internal sealed class OwnSettingsReader
 {
-    private const string StartKey = "start";
+    private const string StartKey = "start", FileKey = "file";
 
     private readonly SettingReader _records;
+    private bool _startsFromJob;
 
     public OwnSettingsReader(SettingReader records)
     {
@@ -37,10 +39,10 @@ internal sealed class OwnSettingsReader
     /// <summary>The planned jobs that <c>model.from</c> can name before they have run.</summary>
     public ImmutableArray<CompiledJob> Planned { get; init; } = [];
 
-    /// <summary>SHA-256 of the weights that the job names; null if it names none.</summary>
-    public Digest? WeightsHash { get; private set; }
+    /// <summary>The files that travel with the job.</summary>
+    public ImmutableArray<AttachedFile> Files { get; private set; } = [];
 
-    /// <summary>Those weights; null if the job names no file with them.</summary>
+    /// <summary>The start weights; null if the job names no file with them.</summary>
     public GlobalModel? Weights { get; private set; }
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
@@ -49,10 +51,14 @@ internal sealed class OwnSettingsReader
     /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
     public string? Program { get; private set; }
 
+    /// <summary>The network that the job trains or tests; null if it has none.</summary>
+    public NetworkDescription? Network { get; private set; }
+
     /// <param name="job">Receives the faults.</param>
     /// <returns>A record of <see cref="AnalysisKind.SettingsType"/>.</returns>
     public object Read(AnalysisKind analysis, HoconReader job)
     {
+        _startsFromJob = job.Has(JobSource.StartKey);
         _records.ListChoices = analysis.ListChoices;
         var settings = _records.Read(analysis.SettingsType, job);
         return Finished?.AddTo(settings, job.Section("model")) ?? settings;
@@ -78,8 +84,39 @@ internal sealed class OwnSettingsReader
         if (section.Keys.Contains(ModelFolder.Key) && section.Has(ModelFolder.Key))
             section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
                 ModelFolder.Key, "Set analysis = validate. To train a model further, write start-from.");
+        if (model is ModelSettings { Kind: ModelKind.Torch } network)
+            return ReadNetwork(network, section);
         Program = model.FindProgram();
         return Program is null ? model : ReadStart(section, (IStartSection)ReadProgramSettings(model, section));
+    }
+
+    private ModelSettings ReadNetwork(ModelSettings model, HoconReader section)
+    {
+        const string Fix = "Name the file that fedactors.write_network has written. See docs/networks.md.";
+        var path = Path.Combine(section.Folder, section.Text(FileKey));
+        if (section.Has("numbers") && model.Numbers != ElementType.Float32)
+            section.Report(InputFaults.NotAllowedTogether, "A network always has float32.", "numbers", "Remove it.");
+        if (section.IsFaulty(FileKey))
+            return model;
+        try
+        {
+            using var stream = File.OpenRead(path);
+            var file = NetworkFile.Read(stream);
+            Network = file.Description;
+            Attach(AttachedFile.Of(AttachedFile.Network, file.Graph));
+            if (!_startsFromJob)
+                Keep(SavedWeights.Of(file).Weights);
+            return file.AddTo(model);
+        }
+        catch (FormatException e)
+        {
+            section.Report(InputFaults.WrongType, e.Message, FileKey, Fix);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            section.Report(InputFaults.DataFileMissing, $"The network cannot be read: {path}.", FileKey, Fix);
+        }
+        return model;
     }
 
     private static IProgramSection ReadProgramSettings(IProgramSection model, HoconReader section) =>
@@ -93,7 +130,7 @@ internal sealed class OwnSettingsReader
             return model;
         if (Digest.TryParse(text, out var hash) && model.ListsTensors())
         {
-            WeightsHash = hash;
+            Attach(new AttachedFile(AttachedFile.Start, hash, Bytes: 0));
             return model;
         }
         try
@@ -117,6 +154,10 @@ internal sealed class OwnSettingsReader
         var earlier = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
         Finished = earlier is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, earlier);
         Program = Finished.Model.Facts?.Program?.Name;
+        Network = Finished.Model.Facts?.Network;
+        if (Network is not null)
+            Attach(earlier?.Terms.FindFile(AttachedFile.Network)
+                ?? AttachedFile.Of(AttachedFile.Network, Finished.Model.Graph));
         if (Finished.Model.Weights is { } weights)
             Keep(weights);
         return model;
@@ -125,6 +166,8 @@ internal sealed class OwnSettingsReader
     private void Keep(GlobalModel weights)
     {
         Weights = weights;
-        WeightsHash = weights.Hash;
+        Attach(AttachedFile.Of(AttachedFile.Start, weights.ParameterBytes()));
     }
+
+    private void Attach(AttachedFile file) => Files = Files.Add(file);
 }

@@ -57,6 +57,8 @@ internal static class ReferenceTexts
     public static Dictionary<Type, string> FurtherKeys { get; } = new()
     {
         [typeof(ModelSettings)] = """
+            # torch only: the file that fedactors.write_network has written. It lies beside this file.
+            # file = cnn.safetensors
             # external only: the file with the weights that training starts from. It lies beside this file. The program
             # writes it if it runs alone.
             # start = start.safetensors
