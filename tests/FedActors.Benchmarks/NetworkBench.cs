@@ -1,4 +1,8 @@
 using System.Text.RegularExpressions;
+using FedActors.Client.Connection;
+using FedActors.Data.Processes;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Benchmarks;
 

@@ -3,6 +3,13 @@ using System.Numerics.Tensors;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 
