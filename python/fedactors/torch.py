@@ -24,9 +24,10 @@ def to_torch(weights: Mapping[str, np.ndarray]) -> Dict[str, Any]:
 
 
 def load(model: Any, path: Union[str, "os.PathLike[str]"]) -> None:
-    """Loads a trained ``model.safetensors`` into a PyTorch module, strictly, and sets it to evaluation mode.
+    """Loads a script's ``model.safetensors`` into a PyTorch module, strictly, and sets it to evaluation mode.
 
     The file has no integer tensors, such as ``num_batches_tracked``. The module keeps its own.
+    For a network, use the result's ``state_dict()``, or ``read_state_dict`` of ``fedactors.networks.file``.
 
     :raises ValueError: a floating-point tensor is missing, unknown or has another shape. The module is not changed.
     """

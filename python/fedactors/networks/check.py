@@ -14,8 +14,8 @@ def _list_versions(message, body):
             version = import_module(module).__version__
         except ImportError:
             return {"error": f"It lacks {_PACKAGES[module]}."}, b""
-        if module == "torch" and int(version.split(".")[0]) < 2:
-            return {"error": f"It has PyTorch {version}, but networks need version 2."}, b""
+        if module == "torch" and version < "2.1":
+            return {"error": f"It has PyTorch {version}, but networks need version 2.1."}, b""
         versions.append(f"{_PACKAGES[module]} {version}")
     return {"versions": ", ".join(versions)}, b""
 

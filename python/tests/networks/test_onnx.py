@@ -1,4 +1,7 @@
-"""ONNX computes what the runner computes."""
+"""ONNX computes what the runner computes.
+
+CI skips this, because conda-forge's onnx would hold PyTorch back. Run it whenever the allowlist changes.
+"""
 
 import importlib.util
 import random
@@ -28,7 +31,7 @@ def build(rng, op):
             pass
 
 
-@unittest.skipUnless(importlib.util.find_spec("onnx"), "onnx is missing. See tests/environment.yml.")
+@unittest.skipUnless(importlib.util.find_spec("onnx"), "The package onnx is missing.")
 class Onnx(unittest.TestCase):
     def test_each_allowed_operation_gives_the_same_numbers(self):
         import onnx.reference

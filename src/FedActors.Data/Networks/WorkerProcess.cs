@@ -44,6 +44,9 @@ internal sealed class WorkerProcess : IAsyncDisposable
         _environment.SetVariables(start.Environment, gpus);
         // Idle threads would spin while the node works.
         start.Environment.TryAdd("OMP_WAIT_POLICY", "PASSIVE");
+        // glibc would return each block's memory to the system, which costs a tenth of a step.
+        start.Environment.TryAdd("MALLOC_MMAP_THRESHOLD_", $"{32 << 20}");
+        start.Environment.TryAdd("MALLOC_TRIM_THRESHOLD_", $"{128 << 20}");
         _process = gpus is null ? StartChild() : gpus.Start(StartChild);
         LastWords = ReadLastLineAsync(_process.StandardError);
         if (OperatingSystem.IsLinux())
