@@ -7,6 +7,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Notebooks;

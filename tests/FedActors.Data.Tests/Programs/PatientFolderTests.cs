@@ -118,7 +118,7 @@ public sealed class PatientFolderTests
     }
 
     [Test]
-    public void A_program_gets_no_image_without_a_label([Values] bool isPrivate)
+    public void A_program_gets_no_image_without_a_label()
     {
         Labelled("1", null, "0").Of(ScriptFor("sick")).WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
