@@ -1,6 +1,4 @@
 # The tests' PyTorch: micromamba create --prefix "$PWD/artifacts/torch" --file tests/environment.yml
 channels: [conda-forge]
-dependencies: [
-  python=3.12, pytorch-cpu, torchvision, monai, peft, transformers, pandas, pillow, nibabel, pydicom, lightning,
-  # conda-forge's onnx would hold PyTorch back, because it needs an older protobuf.
-  pip, {pip: [onnx]}]
+dependencies:
+  [python=3.12, pytorch-cpu, torchvision, monai, peft, transformers, pandas, pillow, nibabel, pydicom, lightning]
