@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.VectorCodes;
+using FedActors.Data.Programs;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;

@@ -6,6 +6,7 @@ using FedActors.Data.Drafting;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Learning;
+using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Studies;
 using FedActors.Learning;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
+using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

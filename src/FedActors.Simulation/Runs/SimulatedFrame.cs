@@ -1,12 +1,14 @@
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Notebooks;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
 
