@@ -8,7 +8,7 @@ using FedActors.Learning.Export;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data;
 
@@ -88,12 +88,14 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var model = job.Facts;
         var environment = _settings.Environments.FirstOrDefault(one => one.Name == model.Environment)
             ?? throw new FaultException(EnvironmentCheck.DescribeMissing(model.Environment));
-        var graph = _settings.FindFile(Digest.Parse(model.Network!.Sha256))
-            ?? throw new FaultException(new Fault(NetworkFaults.NetworkUnfit,
+        var file = job.Job.Terms.FindFile(AttachedFile.Network)!;
+        var graph = _settings.LocateFile(job.Job.Terms.Study, file);
+        if (!File.Exists(graph))
+            throw new FaultException(new Fault(NetworkFaults.NetworkUnfit,
                 "The network's file has not come with the job.", "job.model.file", "Submit the job again."));
-        if (NetworkFile.Check(graph, model) is { } untrue)
+        if (NetworkFile.Check(NetworkFile.ReadOutline(graph, file.Sha256), model) is { } untrue)
             throw new FaultException(untrue);
-        var task = new RunnerJob(model.Network, graph, source.Folders)
+        var task = new RunnerJob(model.Network!, graph, source.Folders)
         {
             IsPrivate = job.Job.HasNoise,
             Trains = !job.OnlyEvaluates,

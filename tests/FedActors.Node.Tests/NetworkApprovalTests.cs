@@ -60,7 +60,8 @@ public sealed class NetworkApprovalTests : IDisposable
         var node = WriteNode("");
         var job = Compile(Private);
         var graph = job.Terms.FindFile(AttachedFile.Network)!;
-        await new FileStore(node.Data).ReceiveAsync(Plan.Name, graph, _ => Task.FromResult(graph.Content?.ToArray()));
+        var content = graph.FindContent()?.ToArray();
+        await new FileStore(node.Data).ReceiveAsync(Plan.Name, graph, _ => Task.FromResult(content));
         var lie = CompiledJob.Seal(job.Terms, job.Settings.Replace("[1,8,8]", "[1,4,4]", StringComparison.Ordinal));
         var readiness = new NetworkReadiness(node, default) { OnChecked = () => { } };
 

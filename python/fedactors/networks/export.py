@@ -187,6 +187,8 @@ class _Export:
         definition = self._definition
         refuse_foreign_draws(self._compute_untraced)
         programs = {"loss": self._trace_twice(is_loss=True), "prediction": self._trace_twice(is_loss=False)}
+        _refuse_probabilities(definition, programs["prediction"].outputs[0])
+        _refuse_competing_channels(definition, programs["loss"])
         with torch.no_grad():
             _refuse_mixing_layers(definition)
             _refuse_mixing_loss(definition)
@@ -239,7 +241,8 @@ class _Export:
         if not expected.isfinite().all():
             raise ExportError(
                 f"The {what} of a made-up row is not finite. Each row is computed alone, so use no statistic of the "
-                "batch. Keep divisors and the arguments of log and sqrt above 0.", line)
+                "batch, and give a loss that ignores some rows reduction='sum'. Keep divisors and the arguments of "
+                "log and sqrt above 0.", line)
         if _differs(actual, expected, tolerance):
             raise ExportError(
                 f"The graph's {what} differs from the module's on a made-up row. Use only tensor operations that work "
@@ -268,6 +271,26 @@ def _check_module(model: nn.Module) -> None:
                 f"The {type(module).__name__} layer '{name}' has no trained statistics, and cannot learn any, because "
                 "each row is computed alone. Load pretrained weights, or call "
                 "fedactors.torch.replace_batch_norm(model), which puts GroupNorm in its place.")
+
+
+def _refuse_probabilities(definition: _Definition, output: Node) -> None:
+    """A node applies the sigmoid or the softmax itself."""
+    while output.op in ("view", "permute", "slice", "expand"):
+        output = output.inputs[0]
+    if definition.outcome != "real" and output.op in ("sigmoid", "_softmax"):
+        raise ExportError(
+            "The model returns probabilities, but must return logits. Remove its last sigmoid or softmax, and use a "
+            "loss that takes logits, such as nn.BCEWithLogitsLoss.", find_definition(definition.model))
+
+
+def _refuse_competing_channels(definition: _Definition, loss: Program) -> None:
+    """A node judges each channel of a mask by its own logit, and no channel is the background."""
+    shape = (1, *definition.output_shape)
+    softmaxes = [node for node in loss.nodes if node.op in ("_softmax", "_log_softmax") and node.shape == shape]
+    if definition.outcome == "mask" and any(node.settings["dim"] == 1 for node in softmaxes):
+        raise ExportError(
+            "The loss has a softmax over the channels of the mask, but each channel is a yes or no of its own. Use a "
+            "sigmoid, as dice_loss does.", find_definition(definition.loss))
 
 
 def _refuse_mixing_layers(definition: _Definition) -> None:

@@ -46,6 +46,7 @@ class Runner:
         self._loss = Program([network.loss], set(self._inputs))
         self._prediction = Program([network.prediction], set(self._inputs))
         self.row_length = _count([*self._inputs, network.target])
+        self.sizes = [node.size for node in [*network.inputs, network.target, network.prediction]]
         self._max_rows = self._count_fitting_rows(memory)
         self.block = self._choose_block()
 
@@ -210,7 +211,7 @@ class Session:
         with open(self._path, "rb") as stream:
             self._runner = Runner(NetworkFile(stream), memory, device)
         self._runner.try_made_up_rows(request["private"], request["trains"])
-        return {"block": self._runner.block, "encoded": self._runner.encoded}
+        return {"block": self._runner.block, "encoded": self._runner.encoded, "sizes": self._runner.sizes}
 
     def _compute(self, request: dict[str, Any], body: bytearray) -> tuple[dict[str, Any], Any]:
         runner = self._runner

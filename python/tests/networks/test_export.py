@@ -319,6 +319,12 @@ class Refusals(Case):
         self.assert_refused("replace_batch_norm", "export(", net)
         self.compare(replace_batch_norm(net))
 
+    def test_probabilities_in_place_of_logits_are_refused(self):
+        self.assert_refused("must return logits", "export(", nn.Sequential(nn.Linear(3, 1), nn.Sigmoid()), [], 3)
+        with self.assertRaisesRegex(ExportError, "softmax over the channels"):
+            export(nn.Conv2d(1, 2, 1), images=[Image("file", (1, 4, 4))], terms=[], outcome="mask",
+                   mask=Mask("mask", (2, 4, 4)), loss=lambda output, mask: -(output.softmax(1) * mask).mean())
+
     def test_class_weights_that_cancel_are_refused(self):
         w = torch.tensor([1.0, 5.0])
         for remedy, loss in [

@@ -175,12 +175,13 @@ public static class OperatorClient
     {
         var answer = await HubExchange.GetAsync(node, path, progress: null, cancel);
         var lacking = Encoding.ASCII.GetString(answer.Span).Split('\n');
-        var ownFirst = files.OrderBy(file => file.Content is null).DistinctBy(file => file.Sha256);
+        var ownFirst = files.OrderBy(file => file.FindContent() is null).DistinctBy(file => file.Sha256);
         var wanted = ownFirst.Where(file => lacking.Contains($"{file.Sha256}")).ToList();
         foreach (var file in wanted)
         {
             var progress = node.Progress.FollowTransfer($"Uploading the file {file.Name}");
-            await HubExchange.PutAsync(node, path, file.Content ?? throw DescribeLack(file), progress, cancel);
+            var content = file.FindContent() ?? throw DescribeLack(file);
+            await HubExchange.PutAsync(node, path, content, progress, cancel);
         }
         return wanted.Count > 0;
     }

@@ -55,7 +55,7 @@ public sealed class JobFile
     public NetworkDescription? Network => _reader.Own.Network;
 
     /// <summary>The graphs and frozen weights of the <see cref="Network"/>; empty if the job has none.</summary>
-    public ReadOnlyMemory<byte> Graph => Read().Terms.FindFile(AttachedFile.Network)?.Content ?? default;
+    public ReadOnlyMemory<byte> Graph => Read().Terms.FindFile(AttachedFile.Network)?.FindContent() ?? default;
 
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
     public ModelFacts? FinishedModel => _reader.Own.Finished?.Model.Facts;

@@ -157,6 +157,9 @@ public sealed class PythonRunner : INetworkRunner
         _process = EnvironmentCheck.Start(_environment, "runner", gpus, Path.GetFullPath(_job.GraphPath));
         var request = new { type = "load", memory = Memory, @private = _job.IsPrivate, trains = _job.Trains };
         var reply = await EnvironmentCheck.GreetAsync(_process, _environment, request, stop);
+        // Otherwise the first block would fail, after the charge.
+        if (reply.Error is null && !_job.Network.ListSizes().SequenceEqual(reply.Sizes ?? []))
+            reply = reply with { Error = "Its graph has other inputs or outputs than the job describes." };
         if (reply.Error is not null)
         {
             await EndProcessAsync();

@@ -173,4 +173,6 @@ internal sealed class WorkerProcess : IAsyncDisposable
 /// <param name="Error">Null if the request has succeeded.</param>
 /// <param name="Block">The rows in each block.</param>
 /// <param name="Encoded">For each image: the numbers after its frozen first layers, or 0.</param>
-internal sealed record WorkerReply(string? Error, int Block, int[]? Encoded, double Loss, long Used, string? Versions);
+/// <param name="Sizes">As <see cref="Learning.Models.NetworkDescription.ListSizes"/>, by the runner's reading.</param>
+internal sealed record WorkerReply(
+    string? Error, int Block, int[]? Encoded, int[]? Sizes, double Loss, long Used, string? Versions);

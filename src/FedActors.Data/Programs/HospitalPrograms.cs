@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Data.Processes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Programs;
 
@@ -25,6 +25,6 @@ public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string
     /// <summary>The section <c>node.hospital.environments</c>.</summary>
     public ImmutableArray<PythonEnvironment> Environments { get; init; } = [];
 
-    /// <summary>The path of a file that has travelled with a job, by its SHA-256; null if the node lacks it.</summary>
-    public Func<Digest, string?> FindFile { get; init; } = _ => null;
+    /// <summary>The path of a file that has travelled with a job of a study.</summary>
+    public Func<string, AttachedFile, string> LocateFile { get; init; } = (_, _) => "";
 }

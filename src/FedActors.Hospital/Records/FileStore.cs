@@ -25,20 +25,16 @@ public sealed class FileStore(string data)
     public bool Has(string study, AttachedFile file) =>
         new FileInfo(Locate(study, file)) is { Exists: true } found && found.Length == file.Bytes;
 
-    /// <summary>The path of a file in any study; null if there is none.</summary>
-    public string? Find(Digest hash) =>
-        ListFolders().Select(study => Path.Combine(study, $"{hash}")).FirstOrDefault(File.Exists);
-
     /// <summary>Null if the file is missing or damaged. A damaged one is deleted, so that it is fetched again.
     /// </summary>
-    public byte[]? Read(Digest hash)
+    public byte[]? Read(string study, AttachedFile file)
     {
-        if (Find(hash) is not { } path)
+        if (!Has(study, file))
             return null;
-        var bytes = File.ReadAllBytes(path);
-        if (Digest.Of(bytes) == hash)
+        var bytes = File.ReadAllBytes(Locate(study, file));
+        if (Digest.Of(bytes) == file.Sha256)
             return bytes;
-        File.Delete(path);
+        File.Delete(Locate(study, file));
         return null;
     }
 

@@ -41,7 +41,7 @@ public sealed class HospitalPatients
             {
                 ReadAgain = () => plan.ReadAgain().Settings.Trainers,
                 Environments = plan.Settings.Environments,
-                FindFile = new FileStore(plan.Data).Find,
+                LocateFile = new FileStore(plan.Data).Locate,
                 ProgramsAtOnce = plan.Settings.ProgramsAtOnce,
                 ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),
             };

@@ -50,8 +50,8 @@ public sealed record HospitalSite(
     /// signatures.</summary>
     public SiteStudies? Studies { get; init; }
 
-    /// <summary>Reads a file that has travelled with a job, by its SHA-256; null if it is missing or damaged.</summary>
-    public Func<Digest, byte[]?> ReadFile { get; init; } = _ => null;
+    /// <summary>Reads a file that has travelled with a job of a study; null if it is missing or damaged.</summary>
+    public Func<string, AttachedFile, byte[]?> ReadFile { get; init; } = (_, _) => null;
 
     /// <summary>
     /// This site with the current list of members. Call this before a new attempt at a round, never during one.

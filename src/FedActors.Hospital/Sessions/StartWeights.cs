@@ -47,11 +47,11 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
 
     private GlobalModel ReadAttached(AnalysisRun run)
     {
-        if (Terms.Weights is not { } hash)
+        if (Terms.FindFile(AttachedFile.Start) is not { } file)
             return GlobalModel.None;
-        if (call.Site.ReadFile(hash) is not { } bytes || bytes.Length != run.Model!.Bytes)
+        if (call.Site.ReadFile(Terms.Study, file) is not { } bytes || bytes.Length != run.Model!.Bytes)
             throw Refuse("The job's start weights are damaged, or they do not fit its model.");
-        return run.Model.ReadParameters(GlobalModel.Unread(bytes, hash));
+        return run.Model.ReadParameters(GlobalModel.Unread(bytes, file.Sha256));
     }
 
     private JobHistory Inherit(EarlierResult earlier)

@@ -14,6 +14,10 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Export;
 
+/// <summary>What the header of a network's file says.</summary>
+/// <param name="Layout">The tensors that train.</param>
+public sealed record NetworkOutline(NetworkDescription Description, ModelLayout Layout);
+
 /// <summary>The two parts of a network's file. Reading it executes nothing.</summary>
 /// <param name="Layout">The tensors that train.</param>
 /// <param name="Graph">The file before these tensors.</param>
@@ -33,23 +37,43 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
     /// <summary>Reads a whole file.</summary>
     /// <param name="file">Can seek.</param>
     /// <exception cref="FormatException">The Python package of this version has not written it.</exception>
-    public static NetworkFile Read(Stream file) => Read(file, missing: 0);
+    public static NetworkFile Read(Stream file)
+    {
+        var header = Safetensors.ReadHeader(file);
+        var metadata = ReadMetadata(header.Texts);
+        var graph = new byte[MeasureGraph(header, metadata)];
+        var weights = new byte[file.Length - graph.Length];
+        file.Position = 0;
+        file.ReadExactly(graph);
+        file.ReadExactly(weights);
+        var (description, layout) = Describe(header, metadata, Digest.Of(graph));
+        return new NetworkFile(description, layout, graph, weights);
+    }
 
-    /// <summary>FA-4150 unless a job's model is that of this file, which has only the <see cref="Graph"/>.</summary>
-    public static Fault? Check(string graphPath, ModelFacts model)
+    /// <summary>Reads the header of a file that has only the <see cref="Graph"/>; null if it is no such file.</summary>
+    /// <param name="sha256">The caller has checked it.</param>
+    public static NetworkOutline? ReadOutline(string path, Digest sha256)
     {
         try
         {
-            using var file = File.OpenRead(graphPath);
-            var found = Read(file, missing: (long)sizeof(float) * model.Layout.Length);
-            var hasTensors = found.Layout.Lines.SequenceEqual(model.Layout.Lines);
-            if (hasTensors && SettingsJson.Write(found.Description) == SettingsJson.Write(model.Network!))
-                return null;
+            using var file = File.OpenRead(path);
+            var header = Safetensors.ReadHeader(file, mayBeCut: true);
+            var metadata = ReadMetadata(header.Texts);
+            return MeasureGraph(header, metadata) == file.Length ? Describe(header, metadata, sha256) : null;
         }
         catch (FormatException)
         {
-            // An officer reads the fault, so it quotes nothing of the file.
+            return null;
         }
+    }
+
+    /// <summary>FA-4150 unless a job's model is that of its file. An officer reads the fault, so it quotes nothing of
+    /// the file.</summary>
+    public static Fault? Check(NetworkOutline? found, ModelFacts model)
+    {
+        var hasTensors = found?.Layout.Lines.SequenceEqual(model.Layout.Lines) == true;
+        if (hasTensors && SettingsJson.Write(found!.Description) == SettingsJson.Write(model.Network!))
+            return null;
         return new Fault(NetworkFaults.NetworkUnfit, "The job's description of its network does not fit its file.",
             "job.model.file", "Export and submit the network with the version of FedActors that the hospitals have.");
     }
@@ -58,27 +82,25 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
     public ModelSettings AddTo(ModelSettings settings) =>
         settings with { Network = Description, Tensors = Layout.Lines, Numbers = ElementType.Float32 };
 
-    private static NetworkFile Read(Stream file, long missing)
+    private static long MeasureGraph(Safetensors.Header header, Metadata metadata)
     {
-        var (start, tensors, texts) = Safetensors.ReadHeader(file, missing);
-        var metadata = ReadMetadata(texts);
-        var trained = tensors.TakeLast(metadata.Trained.Length).ToList();
+        var trained = header.Tensors.TakeLast(metadata.Trained.Length).ToList();
         var names = trained.Where(tensor => tensor.Type == "F32").Select(tensor => tensor.Name);
-        if (trained.Count == 0 || !names.SequenceEqual(metadata.Trained) || start + trained[0].Start > file.Length)
+        if (trained.Count == 0 || !names.SequenceEqual(metadata.Trained))
             throw new FormatException("The trained tensors of the network are not at the end of its file.");
+        return header.Start + trained[0].Start;
+    }
 
-        var graph = new byte[start + trained[0].Start];
-        var weights = new byte[file.Length - graph.Length];
-        file.Position = 0;
-        file.ReadExactly(graph);
-        file.ReadExactly(weights);
-        var description = metadata.Describe(Digest.Of(graph)) with
+    private static NetworkOutline Describe(Safetensors.Header header, Metadata metadata, Digest graph)
+    {
+        var description = metadata.Describe(graph) with
         {
-            FrozenWeights = tensors.SkipLast(trained.Count).Sum(tensor => (long)tensor.Length),
+            FrozenWeights = header.Tensors.SkipLast(metadata.Trained.Length).Sum(tensor => (long)tensor.Length),
         };
         if (description.Images.Any(image => image is null) || !description.IsValid())
             throw new FormatException("The images of the network are too large, or its outputs do not fit its target.");
-        return new NetworkFile(description, Safetensors.LineUp(trained, ElementType.Float32), graph, weights);
+        var trained = header.Tensors.TakeLast(metadata.Trained.Length).ToList();
+        return new NetworkOutline(description, Safetensors.LineUp(trained, ElementType.Float32));
     }
 
     private static Metadata ReadMetadata(JsonElement texts)
@@ -105,9 +127,10 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
                 "binary" => OutcomeKind.Binary,
                 "class" => OutcomeKind.Class,
                 "real" => OutcomeKind.Real,
-                _ => OutcomeKind.Nothing,
+                "mask" => OutcomeKind.Nothing,
+                _ => throw new FormatException("The network has an unknown kind of target."),
             };
-            var nodes = Graphs.Where(one => one.Key != "loss").SelectMany(one => one.Value?.Nodes ?? []);
+            var nodes = Graphs.GetValueOrDefault("prediction")?.Nodes ?? [];
             return new NetworkDescription($"{graph}", Images, Terms, outcome, Outputs, Mask)
             {
                 Layers = LayerKinds.List(nodes.Select(node => node?.Op ?? "")),

@@ -160,8 +160,8 @@ public static class Safetensors
         return (start, LineUp(tensors, element));
     }
 
-    /// <param name="missing">The bytes that are cut off at the end of the file.</param>
-    internal static Header ReadHeader(Stream file, long missing = 0)
+    /// <param name="mayBeCut">Whether the caller checks the length of the file.</param>
+    internal static Header ReadHeader(Stream file, bool mayBeCut = false)
     {
         try
         {
@@ -194,7 +194,7 @@ public static class Safetensors
                 stored.Add(new StoredTensor(name, type, shape, count, offset));
                 offset = end;
             }
-            if (file.Length + missing != file.Position + offset)
+            if (!mayBeCut && file.Length != file.Position + offset)
                 throw new FormatException("The file is incomplete, or too long.");
             var texts = header.RootElement.TryGetProperty(Metadata, out var found) ? found.Clone() : default;
             return new Header(file.Position, stored, texts);

@@ -45,6 +45,17 @@ public sealed record NetworkDescription(
     /// <summary>The images, and then the mask.</summary>
     public ImmutableArray<ImageColumn> Files => Mask is null ? Images : Images.Add(Mask);
 
+    /// <summary>The numbers in each input of one row, then in its target, and then in its output.</summary>
+    public IEnumerable<int> ListSizes()
+    {
+        foreach (var image in Images)
+            yield return image.Length;
+        if (!Terms.IsEmpty)
+            yield return Terms.Length;
+        yield return Mask?.Length ?? 1;
+        yield return Outputs;
+    }
+
     /// <summary>Whether an export could have given this description. A stranger may have written it.</summary>
     public bool IsValid()
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Threading.Channels;
 using Akka.Event;
@@ -38,13 +39,13 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private readonly FileStore _store = new(hospital.Started.Data);
     private readonly JobFolder _jobs = new(Path.Combine(hospital.Started.Data, JobFolder.Name));
     private readonly Dictionary<string, Task> _downloads = [];                  // by the file's path
+    private readonly ConcurrentDictionary<Digest, Fault?> _obstacles = [];      // by the job's hash
     private readonly SemaphoreSlim _requests = new(MaxRequests);
     private readonly Channel<bool> _news = Channel.CreateBounded<bool>(1);
     private readonly CancellationTokenSource _stop = new();
     private ImmutableHashSet<Digest> _asked = [];
     private volatile bool _hasHeardHub;
     private volatile HashSet<string> _wanted = [];                              // the paths of all needed files
-    private volatile Dictionary<Digest, Fault?> _obstacles = [];
     private Task _work = Task.CompletedTask;
 
     private NetworkReadiness Networks => field ??= new(hospital.Started, _stop.Token) { OnChecked = Wake };
@@ -85,7 +86,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private async Task RunAsync()
     {
         await using var timer = new Timer(_ => Wake(), null, TimeSpan.Zero, MaxPause);
-        await foreach (var _ in _news.Reader.ReadAllAsync(_stop.Token))
+        while (await _news.Reader.ReadAsync(_stop.Token))
         {
             try
             {
@@ -107,7 +108,11 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         var demands = FileDemand.List(book, now, IsUnfinished, limit);
         var admitted = demands.Where(demand => !demand.IsAboveLimit).Select(demand => demand.Job.Terms).ToList();
         Fetch(admitted);
-        _obstacles = demands.ToDictionary(demand => demand.Job.Hash, Check);
+        // A stranger's files may take long to check. So approved jobs come first, and each answer counts at once.
+        foreach (var demand in demands.OrderBy(demand => !demand.IsApproved))
+            _obstacles[demand.Job.Hash] = Check(demand);
+        foreach (var ended in _obstacles.Keys.Except(demands.Select(demand => demand.Job.Hash)))
+            _obstacles.Remove(ended, out _);
 
         // Until the hub has listed its jobs, each one may be unfinished.
         var unknown = hasHeardHub ? [] : FileDemand.List(book, now, _ => true, limit);

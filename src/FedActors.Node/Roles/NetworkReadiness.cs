@@ -20,11 +20,15 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
 {
     private const int MaxRemembered = 1024;
 
+    // Many jobs can name one file.
+    private const int MaxOutlines = 16;
+
     // The operator may install a missing package while the node runs.
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
 
     private readonly LimitedCache<Digest, ModelFacts?> _models = new(MaxRemembered);
     private readonly LimitedCache<Digest, Fault?> _descriptions = new(MaxRemembered);
+    private readonly LimitedCache<Digest, NetworkOutline?> _outlines = new(MaxOutlines);
     private readonly Dictionary<string, Trial> _trials = [];                    // by the name of the environment
 
     /// <summary>Hears that the check of an environment has ended.</summary>
@@ -53,18 +57,18 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
         if (FindModel(job) is not { } model || job.Terms.FindFile(AttachedFile.Network) is not { } graph)
             return null;
         var path = new FileStore(node.Data).Locate(job.Terms.Study, graph);
-        return _descriptions.GetOrAdd(job.Hash, () => Refuse(CheckFile(path, model)));
+        return _descriptions.GetOrAdd(job.Hash, () => Refuse(CheckFile(path, graph.Sha256, model)));
     }
 
     // The fault leaves the hospital, and its place is a path there.
     private static Fault? Refuse(Fault? cause) =>
         cause is null ? null : new Fault(JobFaults.CannotRunNetwork, PeerText.Safe(cause.What), "", cause.Fix);
 
-    private static Fault? CheckFile(string path, ModelFacts model)
+    private Fault? CheckFile(string path, Digest hash, ModelFacts model)
     {
         try
         {
-            return NetworkFile.Check(path, model);
+            return NetworkFile.Check(_outlines.GetOrAdd(hash, () => NetworkFile.ReadOutline(path, hash)), model);
         }
         // A stranger's file can cause any exception, and must not stop the checks of other jobs.
         catch (Exception e)

@@ -27,9 +27,6 @@ public sealed record AttachedFile(string Name, Digest Sha256, long Bytes)
 
     private ReadOnlyMemory<byte>? _content;
 
-    /// <summary>The bytes, in the program that has read the job file; else null. No message holds them.</summary>
-    public ReadOnlyMemory<byte>? Content => _content;
-
     /// <summary>Names these bytes, and keeps them for the upload.</summary>
     public static AttachedFile Of(string name, ReadOnlyMemory<byte> content) =>
         new(name, Digest.Of(content.Span), content.Length) { _content = content };
@@ -56,7 +53,10 @@ public sealed record AttachedFile(string Name, Digest Sha256, long Bytes)
     public static long Measure(IEnumerable<AttachedFile> files) =>
         files.DistinctBy(file => (file.Sha256, file.Bytes)).Sum(file => file.Bytes);
 
-    /// <summary>Ignores whether the <see cref="Content"/> is here.</summary>
+    /// <summary>The bytes, in the program that has read the job file; else null. No message holds them.</summary>
+    public ReadOnlyMemory<byte>? FindContent() => _content;
+
+    /// <summary>Ignores whether the content is here.</summary>
     public bool Equals(AttachedFile? other) => Name == other?.Name && Sha256 == other.Sha256 && Bytes == other.Bytes;
 
     public override int GetHashCode() => Sha256.GetHashCode();

@@ -166,9 +166,8 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
                 + "your patients. The hub can read the files that a job brings.");
         if (Name(job => !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] users)
             yield return NameRisk("GIVEN MODEL", users,
-                "A job without noise uses a model that this page cannot show. A crafted one can single out patients."
-                    + (plan.Explore.Jobs > 0 ? "" : " If it comes from an earlier job of this study, the node "
-                        + "requires that you have seen that job."));
+                "A job without noise uses a model that this page cannot show. A crafted one can single out patients. "
+                    + "The node cannot check where weights come from that a job brings as a file.");
     }
 
     private string DescribeOwnFigures()

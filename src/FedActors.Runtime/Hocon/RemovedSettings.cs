@@ -6,8 +6,7 @@ internal static class RemovedSettings
     private const string NoiseForPrograms =
         "Remove it. For noise, train a PyTorch network. See docs/networks.md.";
 
-    private const string Networks =
-        "Train the network with a Python program: set kind = external. See docs/trainers.md and samples/skin-lesions.";
+    private const string Networks = "Train a PyTorch network: set kind = torch. See docs/networks.md.";
 
     private const string AlwaysSecure = "Remove it: sums are always secure.";
 

@@ -144,7 +144,7 @@ public sealed class InProcessFederation : IAsyncDisposable
             Store = _setup.Storage.Hospitals,
             Folds = _folds,
             Privacy = _setup.Privacy.Of(hospital),
-            ReadFile = _ => ImmutableCollectionsMarshal.AsArray(_setup.Start?.ToBytes() ?? default),
+            ReadFile = (_, _) => ImmutableCollectionsMarshal.AsArray(_setup.Start?.ToBytes() ?? default),
         };
         if (_usesMasks)
         {

@@ -53,7 +53,7 @@ public sealed class ExternalJobTests : IDisposable
         var plan = TrainKind.Bind(JobContext.Read(submission.Job));
         var weights = GlobalModel.Of(_weights, element: ElementType.Float32);
 
-        Assert.That(submission.Files.Single().Content!.Value.ToArray(), Is.EqualTo(weights.ToBytes()));
+        Assert.That(submission.Files.Single().FindContent()!.Value.ToArray(), Is.EqualTo(weights.ToBytes()));
         Assert.That(plan.Job.StartWeights, Is.EqualTo(weights.Hash));
         Assert.That(plan.Model.Layout.Lines, Is.EqualTo(Layout.Lines));
         Assert.That(plan.Model.Program, Has.Length.EqualTo(64), "the version of the program");

@@ -188,7 +188,7 @@ public sealed class JobFileTests
     [TestCase("rounds = 3", "FA-1003", "job.rounds", "Did you mean 'job.training.rounds'?")]
     [TestCase(
         "participation.metric = auroc", "FA-1003", "job.participation.metric", "Did you mean 'job.evaluation.metric'?")]
-    [TestCase("training.epochs = 3", "FA-1003", "job.training.epochs", "Known keys: algorithm, batch-size")]
+    [TestCase("training.passes = 3", "FA-1003", "job.training.passes", "Known keys: algorithm, batch-size")]
     [TestCase("training = 3", "FA-1004", "job.training", "3")]
     [TestCase("name = \"a b\"", "FA-1005", "job.name", "a b")]
     public void A_bad_value_is_refused_with_its_number_path_value_and_remedy(

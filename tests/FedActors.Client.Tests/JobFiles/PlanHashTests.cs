@@ -52,6 +52,7 @@ public sealed class PlanHashTests
         ImmutableArray<double> times => times.Add(77),
         ImmutableArray<Metric> metrics => metrics.Add(Metric.Auroc),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),
+        ImmutableArray<AttachedFile> files => files.Add(AttachedFile.Of("other", new byte[1])),
         _ when type == typeof(ImmutableArray<int>) => ImmutableArray.Create(77),
         _ when type == typeof(ImmutableArray<string>) => ImmutableArray.Create("other"),
         _ when type == typeof(Digest) => Digest.Of([77]),

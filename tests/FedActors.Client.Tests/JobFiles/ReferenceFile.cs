@@ -103,13 +103,15 @@ internal static class ReferenceFile
             option => SettingFields.Of(option.Type), (option, field) => (Declared: option.Create(), Field: field));
         foreach (var (declared, field) in keys.DistinctBy(key => key.Field.Key))
         {
-            var value = field.Setting!.Word ?? Write(field.Property.GetValue(declared), field.Setting);
-            lines.AddRange([.. Wrap(field.Setting.Meaning, depth), $"{field.Key} = {value}"]);
+            var setting = field.Setting!;
+            var value = setting.Example ?? setting.Word ?? Write(field.Property.GetValue(declared), setting);
+            var mark = setting.Example is null ? "" : "# ";
+            lines.AddRange([.. Wrap(setting.Meaning, depth), $"{mark}{field.Key} = {value}"]);
         }
         foreach (var option in choice.Options)
         {
             var declared = option.Create();
-            var defaults = SettingFields.Of(option.Type)
+            var defaults = SettingFields.Of(option.Type).Where(field => field.Setting!.Example is null)
                 .Select(field => $"{field.Key} = {Write(field.Property.GetValue(declared), field.Setting!)}");
             var meaning = option.Type.GetCustomAttribute<SettingAttribute>(inherit: false)!.Meaning;
             lines.AddRange(["", .. Wrap(meaning, depth), $"# {choice.Key} = {option.Name}"]);

@@ -4,13 +4,13 @@ namespace FedActors.Client.Tests.JobFiles;
 
 public sealed class RemovedSettingsTests
 {
-    [TestCase("model.kind", "cnn", "Python program")]
-    [TestCase("model.kind", "resnet-18", "Python program")]
+    [TestCase("model.kind", "cnn", "PyTorch network")]
+    [TestCase("model.kind", "resnet-18", "PyTorch network")]
     [TestCase("cohort", "{ minimum = 4 }", "participation")]
     [TestCase("participation.patience", "1m", "timeout")]
-    [TestCase("privacy.groups", "20", "Python program")]
-    [TestCase("privacy.group-time", "60s", "Python program")]
-    [TestCase("privacy.declared", "on", "Python program")]
+    [TestCase("privacy.groups", "20", "PyTorch network")]
+    [TestCase("privacy.group-time", "60s", "PyTorch network")]
+    [TestCase("privacy.declared", "on", "PyTorch network")]
     [TestCase("secure-aggregation.enabled", "off", "always secure")]
     [TestCase("training.local-layers", "[bias]", "task.folder")]
     [TestCase("training.algorithm", "scaffold", "fedprox")]

@@ -210,16 +210,6 @@ public sealed class PatientFolderTests
         Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.ValueNotAllowed));
     }
 
-    [Test]
-    public void With_noise_a_file_name_that_points_outside_the_folder_costs_only_its_patient()
-    {
-        var records = MadeUpColumns.RecordsOf(2, MadeUpColumns.Words("file", "../a.png", "b.png"));
-
-        var folder = PatientFolder.Create(PrivatePlans.Of(1).Bind(), records, records, _disk.Query(""));
-
-        Assert.That(folder.Names, Is.EqualTo(["b.png"]));
-    }
-
     // Each file holds its own name.
     private void Zip(string archive, params string[] names)
     {

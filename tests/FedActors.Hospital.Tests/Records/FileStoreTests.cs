@@ -29,12 +29,12 @@ public sealed class FileStoreTests : IDisposable
         await Store.ReceiveAsync(Study, Weights, part => part == 0 ? Serve(part) : Task.FromResult<byte[]?>(null));
         await File.AppendAllTextAsync($"{Store.Locate(Study, Weights)}.part", "half a part");
         Store.KeepOnly([MadeUpStudy.Job.Terms.Attach(Weights)]);
-        Assert.That(Store.Find(Weights.Sha256), Is.Null);
+        Assert.That(Store.Has(Study, Weights), Is.False);
 
         await Store.ReceiveAsync(Study, Weights, Serve);
 
         Assert.That(_asked, Is.EqualTo([0, 1, 2]));
-        Assert.That(Store.Read(Weights.Sha256)!.SequenceEqual(Bytes));
+        Assert.That(Store.Read(Study, Weights)!.SequenceEqual(Bytes));
         Assert.That(Store.Has("other", Weights), Is.False);
     }
 
@@ -42,7 +42,7 @@ public sealed class FileStoreTests : IDisposable
     public async Task Other_bytes_never_become_the_file_and_do_not_spoil_the_next_download()
     {
         Assert.ThrowsAsync<IOException>(() => Store.ReceiveAsync(Study, Weights, part => Serve(Math.Max(part, 1))));
-        Assert.That(Store.Find(Weights.Sha256), Is.Null);
+        Assert.That(Store.Has(Study, Weights), Is.False);
 
         Assert.That(await Store.ReceiveAsync(Study, Weights, Serve));
     }
