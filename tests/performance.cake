@@ -17,11 +17,16 @@ Task("Performance").IsDependentOn("Build").Does(() =>
     System.IO.File.WriteAllText("docs/performance.md", page);
 });
 
-// The format "ms" turns seconds into milliseconds.
+// The formats "ms" and "µs" turn seconds into these units.
 string FormatFigure(JsonNode document, string path, string format)
 {
     var figure = (double)path.Split('.').Aggregate(document, (node, key) => node[key]);
-    return format == "ms" ? $"{1000 * figure:#,0} ms" : figure.ToString(format);
+    return format switch
+    {
+        "ms" => $"{1e3 * figure:#,0} ms",
+        "µs" => $"{1e6 * figure:#,0} µs",
+        _ => figure.ToString(format),
+    };
 }
 
 // Each command runs once.

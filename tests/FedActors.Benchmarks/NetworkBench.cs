@@ -8,12 +8,16 @@ namespace FedActors.Benchmarks;
 
 /// <summary>The processor time for one patient in one private step of a small CNN.</summary>
 /// <param name="NodeCpuSeconds">Of the hospitals' nodes, with their noise and their secure sum.</param>
-/// <param name="FloorCpuSeconds">Of bare <c>torch.func.vmap</c> gradients.</param>
-public sealed record NetworkCost(int Patients, double NodeCpuSeconds, double RunnerCpuSeconds, double FloorCpuSeconds)
+/// <param name="FloorCpuSeconds">Of bare <c>torch.func.vmap</c> gradients, in blocks of 32 as at a hospital.</param>
+/// <param name="BestFloorCpuSeconds">The same in the fastest size of block.</param>
+public sealed record NetworkCost(
+    int Patients, double NodeCpuSeconds, double RunnerCpuSeconds, double FloorCpuSeconds, double BestFloorCpuSeconds)
 {
     public double CpuSeconds => NodeCpuSeconds + RunnerCpuSeconds;
 
     public double Ratio => CpuSeconds / FloorCpuSeconds;
+
+    public double RatioToBest => CpuSeconds / BestFloorCpuSeconds;
 }
 
 /// <summary>Rehearses a private training at three real hospital nodes, with the PyTorch of <c>FEDACTORS_PYTHON</c>.
@@ -29,12 +33,12 @@ internal static class NetworkBench
             var python = PythonEnvironment.FindLocal().Python;
             var start = Programs.Plan(python, Programs.Locate("network.py"), folder, $"{patients}");
             start.Environment["PYTHONPATH"] = Programs.Locate("python");
-            var floor = double.Parse((await Programs.RunAsync(start, cancel)).Output);
+            var floors = Array.ConvertAll((await Programs.RunAsync(start, cancel)).Output.Split(' '), double.Parse);
             var commits = await RehearseAsync(folder, cancel);
             var (first, last) = (commits[^(Steps + 2)], commits[^2]);
             var rows = Steps * patients;
             return new NetworkCost(
-                patients, (last.Nodes - first.Nodes) / rows, (last.Runners - first.Runners) / rows, floor);
+                patients, (last.Nodes - first.Nodes) / rows, (last.Runners - first.Runners) / rows, floors[0], floors[1]);
         });
 
     private static async Task<List<(double Nodes, double Runners)>> RehearseAsync(string folder, CancellationToken cancel)

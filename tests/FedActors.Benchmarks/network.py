@@ -1,5 +1,5 @@
-"""The Python side of the benchmark "network". It writes a CNN and made-up patients, and prints the floor: the processor
-time in seconds for one patient's gradient by bare torch.func.vmap, on one thread and with the best size of a block."""
+"""The Python side of the benchmark "network". It writes a CNN and made-up patients, and prints two floors: the processor
+time in seconds for one patient's gradient by bare torch.func.vmap on one thread, in blocks of 32 and of the best size."""
 
 import sys
 import time
@@ -40,4 +40,5 @@ def measure(size):
     return (time.process_time() - began) / patients
 
 
-print(min(np.median([measure(size) for _ in range(5)]) for size in (32, 64, 128)))
+floors = [np.median([measure(size) for _ in range(5)]) for size in (32, 64, 128)]
+print(floors[0], min(floors))

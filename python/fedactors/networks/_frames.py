@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import os
 import struct
-from typing import Any, Callable, Dict, Tuple
+import sys
+from contextlib import suppress
+from typing import Any, BinaryIO, Callable, Dict, Tuple
 
 _LENGTHS = struct.Struct("<II")
 
@@ -15,6 +17,7 @@ def serve(handle: Callable[[Dict[str, Any], bytearray], Tuple[Dict[str, Any], An
     requests = os.fdopen(os.dup(0), "rb")
     replies = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # nothing that a library prints may reach the node
+    _enlarge(replies)
     while lengths := requests.read(_LENGTHS.size):
         message_length, body_length = _LENGTHS.unpack(lengths)
         message = json.loads(requests.read(message_length))
@@ -26,3 +29,12 @@ def serve(handle: Callable[[Dict[str, Any], bytearray], Tuple[Dict[str, Any], An
         replies.write(_LENGTHS.pack(len(text), memoryview(content).nbytes) + text)
         replies.write(content)
         replies.flush()
+
+
+def _enlarge(pipe: BinaryIO) -> None:
+    """With the usual 64 KiB, a block of gradients would switch between both processes for almost every row."""
+    if sys.platform == "linux":
+        import fcntl
+
+        with suppress(OSError):  # the system limits the memory of a user's pipes
+            fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 20)

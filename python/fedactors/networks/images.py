@@ -60,7 +60,7 @@ def decode(
         values = (values * _LUMA).sum(0, keepdims=True)
     if len(values) not in (1, shape[0]):
         raise ImageError("The file has another number of channels than the job.")
-    return np.ascontiguousarray(np.broadcast_to(_resize(values, shape[1:]).clip(0, 1), shape))
+    return np.broadcast_to(_resize(values, shape[1:]).clip(0, 1), shape).copy()
 
 
 def _open(files: Sequence[bytes], wants_labels: bool) -> _Scan:

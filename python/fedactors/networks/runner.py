@@ -21,6 +21,7 @@ from ._frames import serve
 from ._graph import Node, Program
 from ._network import Network
 from ._operations import GraphError, require
+from ._recording import Recording
 from .file import NetworkFile
 
 SEED_BYTES = 16
@@ -28,6 +29,7 @@ BASE_BYTES = 512 << 20  # Python, PyTorch and the graphs
 MAX_BLOCK = 32
 MAX_REPLY_BYTES = 1 << 30
 _CALL_WORK = 10**6  # calling an operation takes about as long as so many multiplications
+_THREAD_WORK = 10**7  # waking a further thread pays for an operation with so many multiplications
 
 
 class Runner:
@@ -49,11 +51,17 @@ class Runner:
         self.sizes = [node.size for node in [*network.inputs, network.target, network.prediction]]
         self._max_rows = self._count_fitting_rows(memory)
         self.block = self._choose_block()
+        self._recordings: dict[int, Recording] = {}
 
         # Only now is anything allocated.
         frozen = [node for node in network.whole.nodes if node.op == "tensor" and not node.origins]
         self._frozen = {node: file.read(node.settings["name"]).to(device) for node in frozen}
         self.weights = torch.zeros(_count(network.trained), device=device)
+
+    def count_useful_threads(self) -> int:
+        """Follows from the shapes alone."""
+        whole = self._network.whole
+        return max(1, self.block * whole.work // len(whole.nodes) // _THREAD_WORK)
 
     def try_made_up_rows(self, is_private: bool, trains: bool) -> None:
         """Runs each kernel that the job needs. One that fails for its shapes then fails before the charge."""
@@ -82,9 +90,11 @@ class Runner:
 
     def differentiate_each(self, rows: torch.Tensor, seeds: Sequence[int]) -> torch.Tensor:
         """Returns each row's gradient, followed by its loss."""
-        differentiate = torch.vmap(torch.func.grad_and_value(self._compute_loss), (None, 0))
-        gradients, losses = differentiate(self._split_weights(), self._add_draws(rows, seeds))
-        return torch.cat([part.reshape(len(rows), -1) for part in [*gradients, losses]], 1)
+        columns = self._add_draws(rows, seeds)
+        inputs = [self.weights, *self._frozen.values(), *columns]
+        if len(rows) not in self._recordings:
+            self._recordings[len(rows)] = Recording(lambda: self._differentiate_each(columns), inputs)
+        return self._recordings[len(rows)].replay(inputs)
 
     def add_gradients(self, rows: torch.Tensor, seeds: Sequence[int]) -> tuple[torch.Tensor, int]:
         """Without differential privacy: returns the sum of gradient and loss over the finite rows, and their count."""
@@ -99,6 +109,11 @@ class Runner:
         first, first_used = self.add_gradients(rows[:half], seeds[:half])
         second, second_used = self.add_gradients(rows[half:], seeds[half:])
         return first.add_(second), first_used + second_used
+
+    def _differentiate_each(self, columns: list[torch.Tensor]) -> torch.Tensor:
+        differentiate = torch.vmap(torch.func.grad_and_value(self._compute_loss), (None, 0))
+        gradients, losses = differentiate(self._split_weights(), columns)
+        return torch.cat([part.reshape(len(losses), -1) for part in [*gradients, losses]], 1)
 
     def _differentiate_sum(self, rows: torch.Tensor, seeds: Sequence[int]) -> torch.Tensor:
         weights = [part.requires_grad_() for part in self._split_weights()]
@@ -210,6 +225,7 @@ class Session:
             device = "cuda"
         with open(self._path, "rb") as stream:
             self._runner = Runner(NetworkFile(stream), memory, device)
+        torch.set_num_threads(min(torch.get_num_threads(), self._runner.count_useful_threads()))
         self._runner.try_made_up_rows(request["private"], request["trains"])
         return {"block": self._runner.block, "encoded": self._runner.encoded, "sizes": self._runner.sizes}
 

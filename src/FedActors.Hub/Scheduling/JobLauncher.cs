@@ -33,6 +33,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private static readonly TimeSpan ConsentDue = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan NoticeDue = TimeSpan.FromSeconds(4);
 
+    private static readonly TimeSpan UploadDue = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan FilesDue = TimeSpan.FromHours(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
 
@@ -398,8 +399,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return false;
         AnswerSubmitter(notice: null);
         _blockedSince = null;
-        Wait($"Its files are on their way to {string.Join(", ", slow)}. If the upload was interrupted, submit the job "
-            + "again.");
+        var advice = Now - Job.SubmittedAt > UploadDue ? " If the upload was interrupted, submit the job again." : "";
+        Wait($"Its files are on their way to {string.Join(", ", slow)}.{advice}");
         return true;
     }
 

@@ -23,7 +23,7 @@ public record FedAvg : LocalSgd
 
     [Setting("Rows in a gradient step: a number, or full for all. A torch model has 32 by default.", Minimum = 1,
         Word = "full")]
-    [Caption("Patients in each gradient step")]
+    [Caption("Rows in each gradient step")]
     public int? BatchSize { get; init; }
 
     [Setting("torch only: adam, or sgd with a momentum of 0.9. It starts anew in each round. Left out: adam.",

@@ -93,10 +93,9 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
 
     private static NetworkOutline Describe(Safetensors.Header header, Metadata metadata, Digest graph)
     {
-        var description = metadata.Describe(graph) with
-        {
-            FrozenWeights = header.Tensors.SkipLast(metadata.Trained.Length).Sum(tensor => (long)tensor.Length),
-        };
+        // A graph keeps each of its constants as a tensor with one number.
+        var frozen = header.Tensors.SkipLast(metadata.Trained.Length).Where(tensor => tensor.Length > 1);
+        var description = metadata.Describe(graph) with { FrozenWeights = frozen.Sum(tensor => (long)tensor.Length) };
         if (description.Images.Any(image => image is null) || !description.IsValid())
             throw new FormatException("The images of the network are too large, or its outputs do not fit its target.");
         var trained = header.Tensors.TakeLast(metadata.Trained.Length).ToList();

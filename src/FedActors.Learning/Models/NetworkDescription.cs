@@ -39,7 +39,7 @@ public sealed record NetworkDescription(
     /// <summary>The kinds of layers that its operations show, such as <c>convolution</c>.</summary>
     public ImmutableArray<string> Layers { get; init; } = [];
 
-    /// <summary>The stored numbers that do not train.</summary>
+    /// <summary>The stored numbers that do not train, without single constants.</summary>
     public long FrozenWeights { get; init; }
 
     /// <summary>The images, and then the mask.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
@@ -28,12 +29,15 @@ public static class TrainingResults
         /// <summary>The last time until which a model of survival predicts risks; null for other results.</summary>
         public double? Horizon => BaselineHazard.Read(result.Model?["baseline"])?.Times[^1];
 
-        /// <summary>A hospital can count its patients, and then miss every step of the training.</summary>
-        public int CountTrainingHospitals()
+        /// <summary>The hospitals that trained, if others have counted the patients; else null. A hospital can miss the
+        /// count, or every step of the training.</summary>
+        public ImmutableArray<string>? FindOtherTrainers()
         {
-            var training = result.Steps.FirstOrDefault(step => step.Name == TrainKind.Key);
-            return Math.Min(result.CountHospitals(), training?.Hospitals.Length ?? int.MaxValue);
+            var training = result.Steps.FirstOrDefault(step => step.Name == TrainKind.Key)?.Hospitals;
+            return training is { } trainers && !trainers.SequenceEqual(result.Steps[0].Hospitals) ? trainers : null;
         }
+
+        public int CountTrainingHospitals() => result.FindOtherTrainers()?.Length ?? result.CountHospitals();
 
         public JobResult WithTraining(TrainingSummary training) =>
             result.With("training", training);

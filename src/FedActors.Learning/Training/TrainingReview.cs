@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
@@ -28,6 +29,7 @@ public static class TrainingReview
         result = result.WithTraining(summary)
             .Add(TraceTraining(job, iterations, rounds.ListEvaluations()))
             .Add(ParticipationRow.Table.Write(rows));
+        result = WarnOfOtherCount(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
 
         if (job.Model.IsNetwork && job.HasNoise)
             result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
@@ -38,6 +40,16 @@ public static class TrainingReview
         foreach (var warning in TrainingCheck.ListNoiseWarnings(job, RoundSummary.CountInvited(rounds)))
             result = result.Warn(AnalysisFaults.NoiseCaveat, warning);
         return result;
+    }
+
+    private static JobResult WarnOfOtherCount(JobResult result, RoundRecord counted, List<string> trainers)
+    {
+        var names = counted.Included.Select(hospital => $"{hospital}").ToHashSet();
+        if (counted.Iteration > 0 || names.SetEquals(trainers))
+            return result;
+        var sentence = "The numbers of patients are not those of the training. They were counted at "
+            + $"{ShortList.Of(names.Order(StringComparer.Ordinal))}, but {ShortList.Of(trainers)} trained the model.";
+        return result.Explain(sentence).Warn(JobFaults.HospitalsAbsent, sentence);
     }
 
     // A round has the loss of the model that it starts from. All points have the same metric: the first declared one

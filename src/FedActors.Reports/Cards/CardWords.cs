@@ -50,7 +50,8 @@ internal sealed class CardWords(ModelCardView card)
         var training = Result.CountTrainingHospitals();
         if (training >= Result.Hospitals.Length)
             return hospitals;
-        return $"{hospitals} Only {training} of them trained the model.";
+        var names = Result.FindOtherTrainers() is { } trainers ? $": {ResultText.Enumerate(trainers)}" : "";
+        return $"{hospitals} Only {training} of them trained the model{names}.";
     }
 
     /// <summary>One row for each input. The numbers of an encoder share a row.</summary>
