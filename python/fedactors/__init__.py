@@ -1,4 +1,4 @@
-"""A hospital's own training script joins a federation with three calls::
+"""A training script joins a federation with three calls::
 
     import fedactors as fa
     from fedactors.torch import from_torch, to_torch
@@ -72,6 +72,8 @@ def is_running() -> bool:
 def receive() -> Task:
     """Returns the next task. Waits for it if necessary.
 
+    It seeds the global generators of Python, NumPy and PyTorch with ``task.seed``.
+
     :raises Stopped: there is no further task.
     """
     return _begun().receive()
@@ -92,14 +94,13 @@ def send(
     :param patients: On how many patients the script trained.
     :param loss: The mean training loss.
     :param predictions: In round 0, what the *received* model predicts for each row with ``held_out`` = 1: the
-        probability of yes, a number in the target's unit, or one probability for each of ``task.classes``.
+        probability of yes, a number in the target's unit, or one probability for each of ``task.classes``. NaN
+        takes the row's patient out of the test.
     :param outcomes: The truth for the same rows: 0 or 1, a number, the index of the class, or 0 or 1 for each label.
-    :param metrics: Name -> one value for each held-out patient, for the *received* model. NaN leaves a patient out. A
-        single number counts as the mean of all, and gives no interval. Only the metrics that the job declares leave
-        the hospital.
+    :param metrics: Name -> one value for each held-out patient, for the *received* model. NaN leaves a patient out.
+        Only the metrics that the job declares leave the hospital.
     :param pictures: Caption -> the content of a PNG file. They are ignored unless ``task.wants_pictures``.
-    :raises ValueError: a name or a shape is wrong, a number is not finite, or a prediction is not a probability. The
-        task stays open.
+    :raises ValueError: a name or a shape is wrong, or a weight or an outcome is not finite. The task stays open.
     """
     _begun().send(weights, patients, loss, predictions, outcomes, metrics or {}, pictures or {})
 

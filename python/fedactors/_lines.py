@@ -54,7 +54,7 @@ class SocketLine:
 
 
 class FileLine:
-    """One file a message: for a node on another machine, or a system without Unix sockets."""
+    """One file a message: for a system without Unix sockets, or a path that is too long for one."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder / "lines"

@@ -20,7 +20,7 @@ BEAT = 10.0
 """Seconds between two messages that only say that the program is alive."""
 
 PATIENCE = 600.0
-"""A program that the node started ends itself after so many seconds without a node, so that it frees its GPU."""
+"""A script ends itself after so many seconds without a node, so that it frees its GPU."""
 
 _log = logging.getLogger("fedactors")
 
@@ -67,7 +67,7 @@ class Node:
                 self._next, self._is_open, self._steps = None, True, (None, None)
             folder = self._folder / task["folder"]
             try:
-                # Behind files there may be another machine. If it deletes a mapped file, the system kills this program.
+                # Windows, which needs the line of files, cannot delete a mapped file.
                 weights = safetensors.read(folder / "weights.safetensors", mapped=self._line is not self._files)
             except FileNotFoundError:
                 _log.warning("Round %s ended before the script began it. Waiting for the next task.", task["round"])
@@ -149,7 +149,7 @@ class Node:
                 self._closed.wait(_lines.TURN)
             if is_there:
                 seen = time.monotonic()
-            elif time.monotonic() - seen > PATIENCE and os.environ.get("FEDACTORS_STARTED") == "1":
+            elif time.monotonic() - seen > PATIENCE:
                 _log.error("The hospital's node has been away for %.0f s. This program ends.", PATIENCE)
                 os._exit(1)
         self._line.close()

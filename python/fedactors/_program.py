@@ -3,6 +3,8 @@ from __future__ import annotations
 import dataclasses
 import math
 import os
+import random
+import sys
 from pathlib import Path
 from typing import Any, Dict, Mapping, Optional, Union
 
@@ -44,6 +46,7 @@ class Program:
             raise Stopped("There is no further task. Call fedactors.receive() only while fedactors.is_running().")
         self._open, self._ready = self._ready, None
         _tests.begin(self._open)
+        _seed(self._open.seed)
         return self._open
 
     def progress(self, done: int, total: Optional[int]) -> None:
@@ -90,6 +93,14 @@ def _connect(weights: Dict[str, np.ndarray]) -> Union[Node, Alone]:
     return Node(Path(folder))
 
 
+def _seed(seed: int) -> None:
+    """So a task gives the same result in a new process."""
+    random.seed(seed)
+    np.random.seed(seed)
+    if "torch" in sys.modules:
+        sys.modules["torch"].manual_seed(seed)
+
+
 def _check_predictions(predictions: np.ndarray, outcomes: np.ndarray) -> None:
     if predictions.ndim not in (1, 2) or outcomes.ndim not in (1, 2):
         raise ValueError(
@@ -98,9 +109,8 @@ def _check_predictions(predictions: np.ndarray, outcomes: np.ndarray) -> None:
         )
     if len(predictions) != len(outcomes):
         raise ValueError(f"There are {len(predictions)} predictions but {len(outcomes)} outcomes.")
-    for what, numbers in (("predictions", predictions), ("outcomes", outcomes)):
-        if not np.isfinite(numbers).all():
-            raise ValueError(f"The {what} contain NaN or infinity.")
+    if not np.isfinite(outcomes).all():
+        raise ValueError("The outcomes contain NaN or infinity.")
 
 
 def _to_numbers(values: Any) -> np.ndarray:
@@ -110,10 +120,12 @@ def _to_numbers(values: Any) -> np.ndarray:
 
 
 def _read_metric(name: str, values: Any) -> np.ndarray:
-    """Returns one value for each patient, or one mean with the shape ()."""
     array = _to_numbers(values)
     if array.ndim == 0:
-        return array
+        raise ValueError(
+            f"The metric {name} is one number, but a mean does not say for how many patients it stands. Send one "
+            "number for each held-out patient, and NaN where the metric is undefined."
+        )
     if array.size != len(array):
         raise ValueError(f"The metric {name} has the shape {array.shape}. Send one number for each held-out patient.")
     return array.reshape(-1)

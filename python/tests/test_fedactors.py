@@ -112,7 +112,6 @@ class AloneTests(ScriptTest):
         fa.init(MODEL)
         fa.receive()
         for predictions, outcomes, fault in (
-            ([0.5, np.nan], [0, 1], "The predictions contain NaN"),
             ([0.5, 0.5], [0, np.nan], "The outcomes contain NaN"),
         ):
             with self.assertRaisesRegex(ValueError, fault):
@@ -165,9 +164,9 @@ class NodeTests(ScriptTest):
         (earlier / "patients.csv").write_text("age")
         (earlier / "patients.csv").read_text()
         with self.assertRaisesRegex(ValueError, "earlier task"):
-            fa.send(MODEL, 0, metrics={"dice": 0.5})
+            fa.send(MODEL, 0, metrics={"dice": [0.5]})
         (task.data / "patients.csv").read_text()
-        fa.send(MODEL, 0, metrics={"dice": 0.5})
+        fa.send(MODEL, 0, metrics={"dice": [0.5]})
 
     def test_a_task_goes_to_the_script_and_its_result_to_the_node(self) -> None:
         for kind in (FakeNode, FakeDistantNode):
@@ -301,7 +300,6 @@ class NodeTests(ScriptTest):
         self.assertIn(b"KeyboardInterrupt", errors)
 
     def test_a_program_that_lost_its_node_frees_its_gpu(self) -> None:
-        os.environ["FEDACTORS_STARTED"] = "1"
         script = self.start("import fedactors as fa; fa._node.PATIENCE = 0; fa.init({'w': 1.0}); fa.is_running()")
         _, errors = script.communicate(timeout=LIMIT)
         self.assertEqual(script.returncode, 1)
@@ -309,7 +307,7 @@ class NodeTests(ScriptTest):
 
     def test_it_also_ends_if_its_folder_is_gone(self) -> None:
         (self.folder / "own").mkdir()
-        os.environ.update(FEDACTORS_STARTED="1", FEDACTORS_TRAINER=str(self.folder / "own"))
+        os.environ.update(FEDACTORS_TRAINER=str(self.folder / "own"))
         script = self.start(
             "import fedactors as fa, os; fa._node.PATIENCE = 1; fa.init({'w': 1.0});"
             "folder = os.environ['FEDACTORS_TRAINER']; os.rename(folder, folder + '-old'); open(folder, 'w').close(); fa.is_running()"

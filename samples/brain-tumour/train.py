@@ -170,7 +170,7 @@ def main():
     fa.init(from_torch(model.state_dict()))
     while fa.is_running():
         task = fa.receive()
-        torch.manual_seed(task.seed)
+        torch.set_num_threads(task.settings["threads"])
         model.load_state_dict(to_torch(task.weights))
         patients = read_patients(task.data, task.job, (task.data / "patients.csv").read_text("utf-8"))
         if task.round > 0:

@@ -78,7 +78,6 @@ def main():
     fa.init(from_torch(model.state_dict()))
     while fa.is_running():
         task = fa.receive()
-        torch.manual_seed(task.seed)
         model.load_state_dict(to_torch(task.weights))
         images, labels, test_images, test_labels = load(task.data)
         if task.round == 0:  # the task only tests the received model

@@ -127,7 +127,6 @@ def main():
     while fa.is_running():
         task = fa.receive()
         settings = {**USUAL_SETTINGS, **task.settings}
-        torch.manual_seed(task.seed)
         model.load_state_dict(to_torch(task.weights))
         if task.round == 0:
             test(model, task, settings)

@@ -59,14 +59,14 @@ internal static class AdaptCommand
     private static TrainedModel ReadModel(string path)
     {
         var model = ResultFolder.ReadModel(path);
-        if (model.Model.IsNetwork)
-            throw new FaultException(new Fault(AnalysisFaults.TrainerMissing, "FedActors cannot adapt a network.", path,
-                "Load its weights into your module, and fine-tune that in PyTorch: see docs/networks.md."));
-        if (model.Facts.Program is not { } program)
+        if (model.Facts.Network is not null)
+            throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart, "FedActors cannot adapt a network.",
+                path, "Load its weights into your module, and fine-tune that in PyTorch: see docs/networks.md."));
+        if (model.Facts.Script is null)
             return model;
-        throw new FaultException(new Fault(AnalysisFaults.TrainerMissing,
-            $"Only the program '{program.Name}' can apply this model, so FedActors cannot adapt it.", path,
-            "Fine-tune model.safetensors in that program. Or encode the images, and train a built-in model on their "
+        throw new FaultException(new Fault(AnalysisFaults.ScriptCannotStart,
+            "Only its script can apply this model, so FedActors cannot adapt it.", path,
+            "Fine-tune model.safetensors in that script. Or encode the images, and train a built-in model on their "
                 + "numbers: see docs/images.md."));
     }
 

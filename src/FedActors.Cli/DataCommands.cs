@@ -111,7 +111,7 @@ internal static class DataCommands
             var images = page is null && model.Design.Files.IsEmpty ? [] : Array.FindAll(given, Directory.Exists);
             var files = Array.FindAll(given, name => !images.Contains(name));
             var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
-            if (model.Model.IsNetwork)
+            if (model.Facts.Network is not null)
                 source = source with { Folders = ListFolders(images, files) };
             var patients = new NewPatients(model, source, files, readsTarget: page is not null, cancel);
             if (page is not null)

@@ -1,7 +1,7 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
@@ -28,15 +28,13 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
     /// <summary>Tries a dataset's query, and keeps nothing.</summary>
     /// <param name="notes">Receives advice for the hospital.</param>
-    public CheckedDataset Check(DatasetPlan dataset, byte[] holdoutKey, List<string> notes)
+    public static CheckedDataset Check(DatasetPlan dataset, byte[] holdoutKey, List<string> notes)
     {
         try
         {
             var advice = new List<string>();
             var cohort = DatasetRows.Read(dataset.Source, dataset.ReadDictionary()).Divide(new(holdoutKey), advice);
             var own = cohort.Hospitals[0];
-            if (trainers.HasPrograms)
-                advice.AddRange(new PatientFolder(own.Train, own.Test, dataset.Source).Unlisted());
             notes.AddRange(advice.Select(note => $"Dataset {dataset.Name}: {note}"));
             return new CheckedDataset(dataset.Name, own.Train.Count, own.Test.Count, []);
         }
@@ -90,9 +88,10 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             var records = new HospitalRecords(hospital, own.Train, own.Test) { Validation = own.Validation };
             return own with { Trainer = OpenNetwork(job, snapshot.Source, records) };
         }
-        var trainer = trainers.Open(run, (TabularTrainer)own.Trainer,
-            training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source, own.Validation));
-        return own with { Trainer = trainer };
+        if (run.Model is not ITableModel { Facts.Script: not null } script)
+            return own;
+        var patients = PatientFolder.Create(script, own.Train, own.Test, snapshot.Source, own.Validation);
+        return own with { Trainer = trainers.OpenScript(run, patients) };
     }
 
     // Everything that can refuse a job with noise gets this view, so no refusal depends on a row.

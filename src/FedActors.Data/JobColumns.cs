@@ -39,7 +39,7 @@ public static class JobColumns
         if (unnamed.FirstOrDefault(entry => used.Find(entry.Name) is not null) is { } covered)
             throw Refuse(covered.Name, "a pattern in the job, and an entry of its own at the hospital");
         // Only the inputs of an earlier or a finished model do not follow from the dictionary.
-        if (job.Model is not ITableModel { Facts: { Program: null } model })
+        if (job.Model is not ITableModel { Facts: { Script: null } model })
             return used;
         var target = model.Design.Target;
         if (model.Design.Columns.FirstOrDefault(own => !model.Design.Follows(own, Find(own.Name))) is { } other)

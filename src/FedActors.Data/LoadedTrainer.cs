@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Data;
 

@@ -1,5 +1,5 @@
 
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Learning.Trainers;
 
 namespace FedActors.Data;
@@ -12,7 +12,7 @@ internal sealed class OpenJob(ITrainer trainer, Action ended)
     private Task? _ending;
 
     /// <summary>Ends the job's program, and deletes its copies of patients.</summary>
-    public Task CloseAsync() => trainer is JobProgram program ? EndOnceAsync(program.CloseAsync) : StopAsync();
+    public Task CloseAsync() => trainer is JobScript program ? EndOnceAsync(program.CloseAsync) : StopAsync();
 
     /// <summary>Ends the job's program. Its files stay, so that the next node need not repeat a task.</summary>
     public Task StopAsync() =>

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using FedActors.Core.Steps;
 using FedActors.Data.Processes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Learning.Trainers;
 
 namespace FedActors.Data;

@@ -4,29 +4,28 @@
 //  Clock:    the 30 days count by the confirmed time. The patients are only a copy of the snapshot, so they need not.
 //  Restart:  the first sweep comes after an hour. So the hub has an hour to offer its round again.
 
-using System.Collections.Immutable;
-using FedActors.Data.Programs;
+using FedActors.Data.Processes;
+using FedActors.Data.Scripts;
 
 namespace FedActors.Data;
 
 /// <summary>Cleans old work folders once an hour.</summary>
 internal sealed class WorkFolderSweep : IAsyncDisposable
 {
+    private static readonly TimeSpan Interval = TimeSpan.FromHours(1), KeptFor = TimeSpan.FromDays(30);
+
     private readonly HospitalPrograms _settings;
     private readonly OpenJobs _jobs;
-    private readonly ImmutableArray<MeetingFolder> _meetings;
     private readonly TimeProvider _clock;
     private readonly ITimer _timer;
     private Task _sweep = Task.CompletedTask;
 
-    public WorkFolderSweep(
-        HospitalPrograms settings, OpenJobs jobs, ImmutableArray<MeetingFolder> meetings, TimeProvider clock)
+    public WorkFolderSweep(HospitalPrograms settings, OpenJobs jobs, TimeProvider clock)
     {
         _settings = settings;
         _jobs = jobs;
-        _meetings = meetings;
         _clock = clock;
-        _timer = clock.CreateTimer(_ => Begin(), null, JobFolders.SweepInterval, JobFolders.SweepInterval);
+        _timer = clock.CreateTimer(_ => Begin(), null, Interval, Interval);
     }
 
     public async ValueTask DisposeAsync()
@@ -45,10 +44,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
     {
         try
         {
-            foreach (var meeting in _meetings)
-                await meeting.DeleteUnusedAsync(now - WorkFolder.PatientsKeptFor);
-            var programs = _settings.All.Select(program => Path.Combine(_settings.Folder, program.Name));
-            foreach (var folder in programs.SelectMany(WorkFolder.List))
+            foreach (var folder in WorkFolder.ListAll(_settings.Folder))
                 await CleanAsync(folder, now);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -66,8 +62,11 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         if (now - lastUse < WorkFolder.PatientsKeptFor)
             return;
         await WorkFolder.EndProcessesAsync(folder);
-        await WorkFolder.DeletePatientsAsync(folder, isAttached: false);
-        if (_settings.ConfirmTime(now).UtcDateTime - lastUse >= JobFolders.KeptFor)
-            await JobFolders.DeleteOldAsync(folder, _settings.Log);
+        await WorkFolder.DeletePatientsAsync(folder);
+        if (_settings.ConfirmTime(now).UtcDateTime - lastUse < KeptFor)
+            return;
+        _settings.Log(await Leftovers.DeleteAsync(folder)
+            ? $"The folder of an old job is deleted: {folder}."
+            : $"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
     }
 }

@@ -169,10 +169,8 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
         start.Write(BitConverter.GetBytes(120L));
         start.Write(Encoding.ASCII.GetBytes(header.PadRight(120)));
         start.SetLength(start.Position + bytes);
-        return $$"""
-            model { kind = external, trainer = bench, start = start.safetensors }
-            data.trainer.command = ["{{Programs.Python}}", train.py]
-            """;
+        Environment.SetEnvironmentVariable("FEDACTORS_PYTHON", Programs.Python);
+        return "model { kind = script, run = train.py, start = start.safetensors }";
     }
 
     /// <summary>The counters when the hub's log has reported a round.</summary>

@@ -60,7 +60,7 @@ public sealed partial class ReferenceTests
     [TestCase("hospital", "node.hospital.management")]
     [TestCase("hospital", "node.hospital.privacy")]
     [TestCase("hospital", "node.hospital.proxy")]
-    [TestCase("hospital", "node.hospital.trainers.chest")]
+    [TestCase("hospital", "node.hospital.environments.default")]
     public void Reference_conf_names_every_key_that_a_node_reads(string role, string section)
     {
         var reference = File.ReadAllText(Path.Combine(Checkout.Root, "hocon", "reference.conf"));

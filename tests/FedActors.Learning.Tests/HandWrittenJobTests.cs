@@ -45,13 +45,10 @@ public sealed class HandWrittenJobTests
     [TestCase("model", """{"kind":"mlp","hidden":[65536,65536]}""", "FA-1005 job.model")]
     [TestCase("model", """{"kind":"mlp","activation":7}""", "FA-1004 job.model.activation")]
     [TestCase("model", """{"hidden":[16]}""", "FA-1008 job.model.hidden")]
-    [TestCase("model", """{"trainer":"chest"}""", "FA-1008 job.model.trainer")]
+    [TestCase("model", """{"run":"train.py"}""", "FA-1008 job.model.run")]
     [TestCase("model", """{"features":["x0"]}""", "FA-1003 job.model.features")]
-    [TestCase("model", """{"kind":"external","trainer":"t","tensors":["w x"]}""", "FA-1004 job.model.tensors")]
-    [TestCase("model", """{"kind":"external","trainer":"t","tensors":["w 1"],"sha256":"../x"}""",
-        "FA-1004 job.model.sha256")]
-    [TestCase("model", """{"kind":"external","trainer":"t","tensors":["w 1"],"settings":["a=/etc/passwd"]}""",
-        "FA-1004 job.model.settings")]
+    [TestCase("model", """{"kind":"script","run":"t.py","tensors":["w x"]}""", "FA-1004 job.model.start")]
+    [TestCase("model", """{"kind":"script","run":"/usr/lib/python3/t.py","tensors":["w 1"]}""", "FA-1006 job.model.run")]
     [TestCase("inputs", """[null]""", "FA-1004 job.inputs")]
     [TestCase("inputs", """["secret"]""", "FA-2071 job.inputs")]
     [TestCase("inputs", """["x0","X0"]""", "FA-1009 job.inputs")]

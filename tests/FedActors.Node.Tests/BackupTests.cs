@@ -162,20 +162,6 @@ public sealed class BackupTests : StudyFixture
     }
 
     [Test]
-    public void A_hospital_is_restored_before_its_training_program_is_back()
-    {
-        File.WriteAllText(Office.PathOf("paris", "train.py"), "");
-        var trainer = $"trainers.own {{ command = [python3, train.py], sha256 = [\"{new string('a', 64)}\"] }}";
-        Federation.WriteHospital("paris", section: trainer);
-        TakeBackup("paris");
-        Directory.Delete(Office.PathOf("paris"), recursive: true);
-
-        Restore("paris").Run(Backup, Passphrase);
-
-        Assert.That(Office.PathOf("paris", "identity", "member.key"), Does.Exist);
-    }
-
-    [Test]
     [Category(Needs.Programs)]
     [System.Runtime.Versioning.SupportedOSPlatform("linux")]
     public async Task A_hub_on_PostgreSQL_is_restored_only_into_an_empty_database()

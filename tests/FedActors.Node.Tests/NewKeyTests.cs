@@ -170,8 +170,9 @@ public sealed class NewKeyTests : StudyFixture
         File.WriteAllText(In("own.conf"), study.Replace(Person, "sam", StringComparison.Ordinal));
         Assert.That(Run(sam, $"study propose {In("own.conf")}"), Is.EqualTo("0"));
 
-        var refused = await NameWeightsAsync(hub, "sam", "own");
-        Assert.That(refused.Faults.Single().Code, Is.EqualTo("FA-4008"));
+        await NameWeightsAsync(hub, "sam", "own");
+        Assert.That(() => $"{Decide("berlin", "show own")}",
+            Does.Contain($"cannot run job test now. {JobFaults.FilesInTransit.Code()}").After(60_000, 50));
         Research($"job submit {In("test.conf")} --study trial");
         // Whoever has got the model's folder can read the model.
         Assert.That(Run(sam, $"job submit {In("test.conf")} --study own"), Is.EqualTo("0"));
@@ -217,7 +218,7 @@ public sealed class NewKeyTests : StudyFixture
         Ask($"study show trial --identity {identity}")["hospitals"]!.AsArray().Select(one => $"{one!["answer"]}"));
 
     // Submits test.conf with the hash of its weights, but without the weights.
-    private async Task<SchedulerProtocol.CommandRefused> NameWeightsAsync(NodeHost hub, string person, string name)
+    private async Task NameWeightsAsync(NodeHost hub, string person, string name)
     {
         var study = (await hub.Operators!.ViewAsync(default)).Studies.Single(one => one.Plan.Name == name);
         var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Job;
@@ -225,6 +226,6 @@ public sealed class NewKeyTests : StudyFixture
         var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
         var signed = new SignedJob(study.Hash, job, outline, NeedsAll: !outline.HasNoise, person).SignedBy(author.SiteKey);
         var submit = new SchedulerProtocol.Submit(signed, "test.conf");
-        return await hub.Scheduler.Ask<SchedulerProtocol.CommandRefused>(submit, TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(submit, TimeSpan.FromSeconds(60));
     }
 }

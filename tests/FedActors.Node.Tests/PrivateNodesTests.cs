@@ -4,7 +4,7 @@ using Akka.Actor;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Data;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;

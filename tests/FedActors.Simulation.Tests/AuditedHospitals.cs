@@ -7,7 +7,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Policy;
 using FedActors.Learning.Trainers;

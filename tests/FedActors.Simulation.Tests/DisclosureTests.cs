@@ -327,7 +327,7 @@ public sealed class DisclosureTests : IDisposable
     public void The_limits_of_a_program_name_its_files_and_patterns_and_a_pattern_reaches_no_other_entry()
     {
         DeclaredColumn[] declared = [new("f*", ColumnType.Number), new("scan", ColumnType.File)];
-        var program = Plans.Small().ForProgram("own", "weight 3");
+        var program = Plans.Small().ForScript("own", "weight 3");
         var job = (program with
         {
             Settings = program.Settings with { Dictionary = [.. declared] },

@@ -464,7 +464,9 @@ public sealed class InProcessFederationTests
         }
 
         public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-            CanTest ? _trainer.PredictAsync(model, stop) : throw new FaultException(TabularTrainer.NoProgram("test"));
+            CanTest
+                ? _trainer.PredictAsync(model, stop)
+                : throw new FaultException(new Fault(AnalysisFaults.HospitalUnfit, "No test.", "", ""));
 
         public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
             _trainer.ValidateAsync(model, stop);

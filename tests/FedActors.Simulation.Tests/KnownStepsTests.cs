@@ -18,16 +18,16 @@ namespace FedActors.Simulation.Tests;
 public sealed class KnownStepsTests
 {
     private const string Script = """
-        import sys
         import fedactors as fa
         import numpy as np
 
         fa.init({"weight": np.zeros(2, "f4"), "bn.running_var": np.ones(2, "f4"), "temperature": np.ones((), "f4")})
         while fa.is_running():
-            weights = fa.receive().weights
+            task = fa.receive()
+            weights = task.weights
             weights["weight"] += [1e-6, 1e-5]
             weights["bn.running_var"][:] = [15000, 0.05]
-            weights["temperature"] += float(sys.argv[1])
+            weights["temperature"] += task.settings["step"]
             fa.send(weights, patients=8)
         """;
 
@@ -38,7 +38,7 @@ public sealed class KnownStepsTests
     [SetUp]
     public void Need_NumPy()
     {
-        Needs.RequireProgram(Needs.Python, "python3-numpy");
+        Needs.RequirePython("python3-numpy");
         _folder = Directory.CreateTempSubdirectory("fedactors-steps-").FullName;
     }
 
@@ -79,25 +79,23 @@ public sealed class KnownStepsTests
     [Test]
     public async Task Nodes_count_their_patients_first_and_reach_the_simulated_model()
     {
-        var command = $"command = [{Needs.Python}, train.py, \"1\"]";
         await using var federation = new SmallFederation();
         WriteProgram(federation.Office.PathOf("hub"));
         File.WriteAllText(federation.Office.PathOf("hub", "small.conf"), $$"""
             job {
               name = small, target = y
               dataset = ward, {{SmallFederation.Dictionary}}
-              model { kind = external, trainer = steps, start = start.safetensors }
+              model { kind = script, run = train.py, start = start.safetensors, settings.step = 1 }
               training.rounds = 5, evaluation.validation = 0
-              data.trainer { {{command}} }
             }
             """);
-        var hub = await federation.StartHubWith("small");
+        var hub = await federation.StartHub("");
         foreach (var hospital in SmallFederation.Hospitals)
-        {
-            WriteProgram(federation.Office.PathOf(hospital));
-            await federation.StartHospital(hospital, $"trainers.steps {{ {command}, "
-                + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
-        }
+            await federation.StartHospital(hospital, SmallFederation.PythonEnvironment);
+        await federation.Study.ProposeAsync();
+        var job = federation.Office.PathOf("hub", "small.conf");
+        federation.Study.ApproveAhead(job);
+        Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
 
         var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromMinutes(2));
         await RunAsync(stepOfTemperature: "1");
@@ -126,10 +124,9 @@ public sealed class KnownStepsTests
         File.WriteAllText(job, $$"""
             job {
               name = steps, target = sick
-              model { kind = external, trainer = steps, start = start.safetensors }
+              model { kind = script, run = train.py, start = start.safetensors, settings.step = {{stepOfTemperature}} }
               training.rounds = 5, evaluation.validation = 0
               data {
-                trainer.command = [{{Needs.Python}}, train.py, "{{stepOfTemperature}}"]
                 query = "SELECT 'h' || i % 3 AS hospital, i % 2 AS sick, i >= 24 AS held_out FROM range(30) numbers(i)"
               }
             }

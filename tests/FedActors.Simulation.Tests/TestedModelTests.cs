@@ -23,7 +23,7 @@ public sealed class TestedModelTests
     [SetUp]
     public void Need_Python()
     {
-        Needs.RequireProgram(Needs.Python, "python3-torch");
+        Needs.RequirePython("python3-torch");
         _folder = Directory.CreateTempSubdirectory("fedactors-tested-").FullName;
     }
 
@@ -72,11 +72,10 @@ public sealed class TestedModelTests
             "answers = [known.get(row['x'], 0.5) * float(row['x']) / 400 for row in rows if row['held_out'] == '1']");
         await RunAsync();
 
-        var validation = await Simulated.RunAsync(
-            WriteJob("test", "analysis = validate, model.from = fit"), CancellationToken.None);
+        var refusal = Assert.ThrowsAsync<FaultException>(() => Simulated.RunAsync(
+            WriteJob("test", "analysis = validate, model { from = fit, run = train.py }"), CancellationToken.None));
 
-        Assert.That(validation.Result.Metrics, Is.Null);
-        Assert.That(validation.Notes, Has.Some.Contain("FA-4058"));
+        Assert.That(refusal!.Message, Does.Contain("FA-4058"));
     }
 
     private void WriteScript(string module, params string[] lines) => File.WriteAllText(PathOf("train.py"), $$"""
@@ -94,7 +93,7 @@ public sealed class TestedModelTests
     private async Task<JobResult> RunAsync()
     {
         var options = WriteJob(
-            "fit", "training.rounds = 2, model { kind = external, trainer = own, start = start.safetensors }");
+            "fit", "training.rounds = 2, model { kind = script, run = train.py, start = start.safetensors }");
         await SimulationRun.RunAsync(options with { Compares = false }, new Silence(), CancellationToken.None);
         return JobResult.Parse(File.ReadAllBytes(PathOf("fit", "result.json")));
     }
@@ -106,7 +105,6 @@ public sealed class TestedModelTests
         File.WriteAllText(PathOf("job.conf"), $$""""
             job {
               name = {{name}}, target = sick, {{settings}}
-              data.trainer.command = [{{Needs.Python}}, train.py]
               data.query = """
                 SELECT 'h' || i % 3 AS hospital, i >= 60 AS held_out, i AS x, i % 10 = 0 AS sick
                 FROM range(360) numbers(i)"""

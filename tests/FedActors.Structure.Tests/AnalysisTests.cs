@@ -51,7 +51,7 @@ public sealed class AnalysisTests
 
     [TestCase("run.Model is TrainingJob")]
     [TestCase("trained.Model.Classes")]
-    [TestCase("trained is { Model.IsProgram: true }")]
+    [TestCase("trained is { Model.IsScript: true }")]
     [TestCase("TrainKind.Key")]
     [TestCase("own is TrainSettings")]
     [TestCase("result.Analysis == \"survival\"")]
@@ -64,7 +64,7 @@ public sealed class AnalysisTests
         Assert.That(FindUses(Plant(expression)), Is.Not.Empty);
     }
 
-    [TestCase("run.Model is ITableModel { Facts.Program: not null }")]
+    [TestCase("run.Model is ITableModel { Facts.Script: not null }")]
     [TestCase("trained.Facts.Classes")]
     [TestCase("result.Analysis + \"describe\"")]
     public void A_question_about_content_is_allowed(string expression)

@@ -57,6 +57,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         Office.Dispose();
     }
 
+    /// <summary>The setting that lets a hospital run scripts.</summary>
+    public const string PythonEnvironment = $"environments.default.python = \"{Needs.Python}\"";
+
     /// <summary>All sums of a job without noise. A test follows each fifth round of training but the last.</summary>
     public static long CountSums(int rounds) => FirstRounds + rounds + (rounds - 1) / 5 + FinalRounds;
 
@@ -86,7 +89,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     {
         if (Has("analysis = describe") || Has("newton"))
             return "";
-        if (Has("kind = external") || Has("dp-auto"))
+        if (Has("kind = script") || Has("dp-auto"))
             return "training.rounds = 3";
         return "training { algorithm = fedavg, rounds = 3, local-steps = 2 }";
 

@@ -88,14 +88,16 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
     public SmallJob WithWeights(Digest weights) =>
         this with { Terms = Terms.Attach(new AttachedFile(AttachedFile.Start, weights, Bytes: 0)) };
 
-    /// <summary>The job of a program of the hospitals. It reaches all declared columns.</summary>
+    /// <summary>The job of a script with one empty file. It reaches all declared columns.</summary>
+    /// <param name="name">Of the file, without its ending.</param>
     /// <param name="tensors">Such as <c>weight 4</c>.</param>
-    public SmallJob ForProgram(string trainer, params ImmutableArray<string> tensors) => this with
+    public SmallJob ForScript(string name, params ImmutableArray<string> tensors) => this with
     {
+        Terms = Terms.Attach(AttachedFile.Of(ScriptFiles.NameInJob($"{name}.py"), default)),
         Train = Train with
         {
             Inputs = [],
-            Model = new ModelSettings { Kind = ModelKind.External, Trainer = trainer, Tensors = tensors },
+            Model = new ModelSettings { Kind = ModelKind.Script, Run = $"{name}.py", Tensors = tensors },
         },
     };
 }

@@ -21,6 +21,13 @@ public static class Needs
     /// <summary>Debian's Python. Another Python may come first on the path, and lack NumPy and PyTorch.</summary>
     public const string Python = "/usr/bin/python3";
 
+    /// <summary>Requires <see cref="Python"/>, and lets simulations and rehearsals run their scripts in it.</summary>
+    public static void RequirePython(string package)
+    {
+        RequireProgram(Python, package);
+        Environment.SetEnvironmentVariable("FEDACTORS_PYTHON", Python);
+    }
+
     /// <summary>The Python of <c>tests/environment.yml</c>, which <c>.ci/run</c> creates.</summary>
     public static string TorchPython => Path.Combine(Checkout.Root, "artifacts", "torch", "bin", "python3");
 

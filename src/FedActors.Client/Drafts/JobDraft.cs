@@ -97,7 +97,7 @@ public sealed class JobDraft
                 : HoconWriter.WriteLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
         ];
         if (NamesImages())
-            lines.Add("# This model sees no image. Encode the images first, or use a program: see docs/images.md.");
+            lines.Add("# This model sees no image. Encode the images first, or use a script: see docs/images.md.");
         // Three quotes would end the text.
         lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
             ? $"data.query = {HoconWriter.WriteText(_query)}"
@@ -120,7 +120,7 @@ public sealed class JobDraft
         if (_table.Files is not { } files || columns > MostBesideImages)
             return false;
         var images = files.Words.Count(file =>
-            Data.Programs.PatientFolder.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
+            Data.Scripts.PatientFolder.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
         return columns == 2 || 2 * images > files.Words.Length;
     }
 }

@@ -2,8 +2,9 @@ using System.Text.Json.Nodes;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Data.Programs;
+using FedActors.Data.Processes;
 using FedActors.Data.Queries;
+using FedActors.Data.Scripts;
 using FedActors.Data.Sections;
 using FedActors.Learning;
 using FedActors.Learning.Models;
@@ -53,6 +54,9 @@ public sealed class JobFile
 
     /// <inheritdoc cref="OwnSettingsReader.Network"/>
     public NetworkDescription? Network => _reader.Own.Network;
+
+    /// <inheritdoc cref="OwnSettingsReader.RunsScript"/>
+    public bool RunsScript => _reader.Own.RunsScript;
 
     /// <summary>The graphs and frozen weights of the <see cref="Network"/>; empty if the job has none.</summary>
     public ReadOnlyMemory<byte> Graph => Read().Terms.FindFile(AttachedFile.Network)?.FindContent() ?? default;
@@ -168,29 +172,9 @@ public sealed class JobFile
         }
     }
 
-    /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
-    public string? FindProgram() => _reader.Own.Program;
-
-    /// <summary>The program as <c>data.trainer</c> describes it; null if the job runs or describes none.</summary>
-    /// <param name="faults">Receives the faults.</param>
-    public TrainerProgram? ReadTrainer(List<Fault> faults)
-    {
-        if (FindProgram() is not { } name || !_text.Given.HasPath("job.data.trainer"))
-            return null;
-        return TrainerSection.Read(HoconReader.Of(_text.Given, "job.data.trainer", Path, faults), name);
-    }
-
-    /// <summary>As <see cref="Read"/>, with the version of the program's files unless the job names one.</summary>
-    /// <param name="program">As <see cref="ReadTrainer"/> gives it.</param>
-    public JobContext ReadWithVersion(TrainerProgram? program)
-    {
-        var job = Read();
-        if (program is null || _text.Peek("model.sha256").Length > 0)
-            return job;
-        var own = JsonObject.Create(job.Settings.Own)!;
-        own["model"]!["sha256"] = $"{ProgramFiles.DigestOf(program)}";
-        return job with { Settings = job.Settings.WithOwn(own) };
-    }
+    /// <summary>A place on this machine for the job's script. It runs in the researcher's own Python.</summary>
+    public ScriptSite PlaceScript(string folder, Action<string> log) => new(
+        folder, PythonEnvironment.FindLocal(), file => Read().Terms.FindFile(file.Name)?.FindContent()?.ToArray(), log);
 
     /// <summary>The query that presents a simulation's patients.</summary>
     /// <param name="faults">Receives the faults.</param>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
@@ -22,11 +21,7 @@ public sealed record JobSubmission(CompiledJob Job)
     /// </param>
     public static JobSubmission Prepare(JobFile file, StudyPlan study, Digest federation = default)
     {
-        var faults = file.Faults.ToList();
-        var program = file.ReadTrainer(faults);
-        if (faults.Count > 0)
-            throw new FaultException(faults);
-        var job = file.ReadWithVersion(program);
+        var job = file.Read();
         if (job.Dictionary.IsEmpty)
             throw new FaultException(new Fault(JobFaults.JobNotForFederation, "The job has no dictionary.",
                 $"{file.Path}: job.dictionary",

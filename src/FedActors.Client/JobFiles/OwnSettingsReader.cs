@@ -4,7 +4,6 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Statistics.Effects;
@@ -30,7 +29,7 @@ internal sealed class OwnSettingsReader
         records.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
         records.Complete = (record, section) => record switch
         {
-            IStartSection model => ReadProgram(model, section),
+            IStartSection model => ReadModel(model, section),
             IFinishedSection model => ReadFinishedModel(model, section),
             _ => record,
         };
@@ -48,8 +47,8 @@ internal sealed class OwnSettingsReader
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
     public ModelFolder? Finished { get; private set; }
 
-    /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
-    public string? Program { get; private set; }
+    /// <summary>Whether a script trains or tests the model.</summary>
+    public bool RunsScript { get; private set; }
 
     /// <summary>The network that the job trains or tests; null if it has none.</summary>
     public NetworkDescription? Network { get; private set; }
@@ -79,22 +78,24 @@ internal sealed class OwnSettingsReader
         return new Metric(name, minimum, maximum, IsHigherBetter: better == "higher");
     }
 
-    private IStartSection ReadProgram(IStartSection model, HoconReader section)
+    private IStartSection ReadModel(IStartSection model, HoconReader section)
     {
         if (section.Keys.Contains(ModelFolder.Key) && section.Has(ModelFolder.Key))
             section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
                 ModelFolder.Key, "Set analysis = validate. To train a model further, write start-from.");
-        if (model is ModelSettings { Kind: ModelKind.Torch } network)
-            return ReadNetwork(network, section);
-        Program = model.FindProgram();
-        return Program is null ? model : ReadStart(section, (IStartSection)ReadProgramSettings(model, section));
+        if (model.RunsNetwork())
+            return ReadNetwork(model, section);
+        if (!model.RunsScript())
+            return model;
+        var script = new ScriptSection(section);
+        return ReadStart((IStartSection)ReadScript(model, section, script.Read()), section, script.Folder);
     }
 
-    private ModelSettings ReadNetwork(ModelSettings model, HoconReader section)
+    private IStartSection ReadNetwork(IStartSection model, HoconReader section)
     {
         const string Fix = "Name the file that fedactors.write_network has written. See docs/networks.md.";
         var path = Path.Combine(section.Folder, section.Text(FileKey));
-        if (section.Has("numbers") && model.Numbers != ElementType.Float32)
+        if (section.Text("numbers", "float32") != "float32")
             section.Report(InputFaults.NotAllowedTogether, "A network always has float32.", "numbers", "Remove it.");
         if (section.IsFaulty(FileKey))
             return model;
@@ -106,7 +107,7 @@ internal sealed class OwnSettingsReader
             Attach(AttachedFile.Of(AttachedFile.Network, file.Graph));
             if (!_startsFromJob)
                 Keep(SavedWeights.Of(file).Weights);
-            return file.AddTo(model);
+            return model.WithNetwork(file.Description).WithTensors(file.Layout.Lines, ElementType.Float32);
         }
         catch (FormatException e)
         {
@@ -119,24 +120,26 @@ internal sealed class OwnSettingsReader
         return model;
     }
 
-    private static IProgramSection ReadProgramSettings(IProgramSection model, HoconReader section) =>
-        model.WithSettings(ProgramSettingsSection.Read(section.Section("settings")));
+    private IScriptSection ReadScript(
+        IScriptSection model, HoconReader section, (string Run, List<AttachedFile> Files) script)
+    {
+        RunsScript = true;
+        script.Files.ForEach(Attach);
+        var settings = ScriptSettingsSection.Read(section.Section("settings"));
+        return model.WithScript(new TrainingScript(script.Run, settings));
+    }
 
-    // The start weights are a file beside the job. The job gets their SHA-256 and their tensors.
-    private IStartSection ReadStart(HoconReader section, IStartSection model)
+    // The job gets the file's tensors. Its weights travel too, unless an earlier job gives them.
+    private IStartSection ReadStart(IStartSection model, HoconReader section, string folder)
     {
         var text = section.Text(StartKey);
         if (text.Length == 0)
             return model;
-        if (Digest.TryParse(text, out var hash) && model.ListsTensors())
-        {
-            Attach(new AttachedFile(AttachedFile.Start, hash, Bytes: 0));
-            return model;
-        }
         try
         {
-            var start = StartWeights.Read(Path.Combine(section.Folder, text));
-            Keep(start.Model);
+            var start = StartWeights.Read(Path.Combine(folder, text));
+            if (!_startsFromJob)
+                Keep(start.Model);
             return model.WithTensors(start.Tensors, start.Model.Element);
         }
         catch (FaultException e)
@@ -146,21 +149,23 @@ internal sealed class OwnSettingsReader
         }
     }
 
-    private IProgramSection ReadFinishedModel(IFinishedSection declared, HoconReader section)
+    private IScriptSection ReadFinishedModel(IFinishedSection model, HoconReader section)
     {
-        var model = ReadProgramSettings(declared, section);
         if (!section.Has(ModelFolder.Key))
             return model;
         var earlier = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
         Finished = earlier is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, earlier);
-        Program = Finished.Model.Facts?.Program?.Name;
         Network = Finished.Model.Facts?.Network;
         if (Network is not null)
             Attach(earlier?.Terms.FindFile(AttachedFile.Network)
                 ?? AttachedFile.Of(AttachedFile.Network, Finished.Model.Graph));
         if (Finished.Model.Weights is { } weights)
             Keep(weights);
-        return model;
+        if (Finished.Model.Facts?.Script is not { } trained)
+            return model;
+        return earlier is null || section.Has(ScriptSection.RunKey)
+            ? ReadScript(model, section, new ScriptSection(section).Read())
+            : ReadScript(model, section, (trained.Run, [.. ScriptFiles.List(earlier.Terms)]));
     }
 
     private void Keep(GlobalModel weights)

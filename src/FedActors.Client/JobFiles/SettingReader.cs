@@ -66,7 +66,8 @@ internal sealed class SettingReader
         var record = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
         foreach (var field in fields.Where(field => field.Parameter is null))
         {
-            if (field.Setting?.OnlyFor is { } only && only != (kind ?? FindKind(fields, record)))
+            if (field.Setting?.OnlyFor is { } only
+                && !only.Split(" or ").Contains(kind ?? FindKind(fields, record)))
                 RefuseOtherKind(section, field.Key, only);
             else if (SettingChoice.Find(field.Property.PropertyType) is { } choice)
                 field.Property.SetValue(record, ReadChoice(section.Section(field.Key), choice, record));

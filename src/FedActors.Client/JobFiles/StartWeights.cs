@@ -7,12 +7,12 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>The weights from which a job of a hospital's own program starts.</summary>
+/// <summary>The weights from which a script's training starts.</summary>
 /// <param name="Tensors">As <see cref="ModelPlan.Tensors"/>.</param>
 /// <param name="Model">All weights, in the order of the tensors.</param>
 public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Model)
 {
-    /// <param name="path">A file in the format safetensors, which the program writes if it runs alone.</param>
+    /// <param name="path">A file in the format safetensors, which the script writes if it runs alone.</param>
     /// <exception cref="FaultException">The file is missing, or is not of this format.</exception>
     public static StartWeights Read(string path)
     {
@@ -29,7 +29,7 @@ public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Mo
                 ? (InputFaults.WrongType, $"The start weights cannot be used. {e.Message}")
                 : (InputFaults.DataFileMissing, $"The start weights cannot be read: {path}.");
             throw new FaultException(new Fault(number, what, path,
-                "Run the training program once on its own, for example 'python3 train.py'. "
+                "Run the script once on its own, for example 'python3 train.py'. "
                 + "It writes start.safetensors."));
         }
     }

@@ -49,9 +49,9 @@ public static class NotebookPatients
             throw Refuse("The result's folder is gone.", folder, "Repeat the call that gave the result.");
         var result = JobResult.Parse(File.ReadAllBytes(file));
         var model = ResultFolder.ReadModel(folder);
-        if (model.Facts.Program is not null)
+        if (model.Facts.Script is not null)
         {
-            var numbers = await new ProgramPredictor(request, model, result.Hospitals).PredictAsync(cancel);
+            var numbers = await new ScriptPredictor(request, model, result.Hospitals).PredictAsync(cancel);
             return [.. ListColumns(model.Facts, numbers)];
         }
         var patients = new NewPatients(model, frame.ToSource(), [], readsTarget: false, cancel);

@@ -107,6 +107,7 @@ public sealed class StudyDraft
         var keys = source.ListKeys();
         keys["name"] = job.Terms.Name;
         keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
+        ScriptSection.FixFolder(keys["model"], source.Path);
         var written = SettingsFile.Write("job", keys,
             text => JobSubmission.Prepare(new JobSource(text, SettingsFile.Draft).Open(plan), plan));
         if (keys["model"] is not JsonObject model || model["file"] is not { } network)

@@ -21,7 +21,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
     /// <summary>For each row: the probability of each pixel, as binary32. Empty unless the network outlines.</summary>
     public byte[][] Masks { get; private set; } = [];
 
-    private NetworkDescription Network => model.Model.Network!;
+    private NetworkDescription Network => field ??= model.Facts.Network!;
 
     /// <summary>As <see cref="TrainedModel.Predict"/>. The number for a mask is its share of all pixels.</summary>
     /// <exception cref="FaultException">The table does not fit, or no row has a prediction.</exception>

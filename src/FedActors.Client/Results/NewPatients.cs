@@ -69,7 +69,7 @@ public sealed class NewPatients
         if (!sources.Entries.IsEmpty)
             table = AddVariables(table, CheckWithoutRanges(table, sources, source));
         Table = model.Known(table);
-        Network = model.Model.IsNetwork ? new NetworkPredictor(model, source.Folders) : null;
+        Network = model.Facts.Network is not null ? new NetworkPredictor(model, source.Folders) : null;
         Numbers = Network?.Predict(Table, cancel) ?? model.Predict(Table);
         Risks = model.Baseline is { } baseline ? SplitRisks(baseline, Numbers) : [];
         Doubts = [.. table.Notes, .. ListDoubts(), .. Network?.Notes ?? []];

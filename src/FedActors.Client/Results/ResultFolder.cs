@@ -69,7 +69,7 @@ public sealed class ResultFolder(string path)
         Write("model.json", model.ToJson());
         Write("model.safetensors", model.WriteSafetensors);
         // Only a program or the runner of networks can compute the other models.
-        if (model.Model.IsBuiltIn)
+        if (model.Facts is { Script: null, Network: null })
             Write("model.onnx", OnnxFile.Of(model));
     }
 

@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using FedActors.Client.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

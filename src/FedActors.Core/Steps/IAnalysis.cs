@@ -111,13 +111,13 @@ public sealed record Disclosure(int MostRounds)
     }
 
     /// <summary>Whether a training script answers.</summary>
-    public bool RunsProgram { get; init; }
+    public bool RunsScript { get; init; }
 
     /// <summary>Whether the hospital's runner computes a PyTorch network.</summary>
     public bool RunsNetwork { get; init; }
 
     /// <summary>Whether the job computes in another process. Such jobs take turns.</summary>
-    public bool StartsProcess => RunsProgram || RunsNetwork;
+    public bool StartsProcess => RunsScript || RunsNetwork;
 
     /// <summary>The share of each hospital's patients that only tests a model.</summary>
     public double HeldOut { get; init; }

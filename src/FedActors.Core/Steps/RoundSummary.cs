@@ -85,9 +85,10 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
 
         var names = NameSome(absent);
         var part = step.Count == 1 ? "" : "rounds of ";
+        var first = step.Find(round => !absent.IsSubsetOf(ListHospitals([round]))) ?? step[0];
         return result.Warn(JobFaults.HospitalsAbsent, $"These hospitals missed {part}the step '{step[0].Step}': "
-            + $"{names}. Those sums lack their patients. 'fedactors rounds explain' says why. When the cause is gone, "
-            + "submit the job under another name.");
+            + $"{names}. Those sums lack their patients. 'fedactors rounds explain {first.Id.Round}' says why. When "
+            + "the cause is gone, submit the job under another name.");
     }
 
     // A step of training may choose a narrower ring, and then says so in its review.

@@ -26,7 +26,7 @@ public sealed class Sequence : IAnalysis
             Noise = [.. _parts.SelectMany(part => part.Limits.Noise)],
             RunsNetwork = _parts.Any(part => part.Limits.RunsNetwork),
             CanHoldRows = _parts.Any(part => part.Limits.CanHoldRows),
-            RunsProgram = _parts.Any(part => part.Limits.RunsProgram),
+            RunsScript = _parts.Any(part => part.Limits.RunsScript),
             HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),
             Validation = _parts.Select(part => part.Limits.Validation).DefaultIfEmpty().Max(),
             ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),

@@ -11,6 +11,7 @@ namespace FedActors.Core.Steps;
 //      Without noise: count -> encode. With noise: clip each patient -> add noise -> encode.
 //  Failures: without noise, the hospital sends random words, and adds one to a masked count of failures, which ends the
 //            job. If a fit seems steered, it sends random words with the question's flag "too large".
+//            If a script or a network fails, the hospital leaves the round instead.
 //            With noise, a failure costs only its patient. Any other failure throws, and nothing is sent.
 
 /// <summary>All hospitals answer a question with whole numbers. The sum is exact, and caps no hospital.</summary>
@@ -86,7 +87,7 @@ public sealed record SumStep : Step
             Encode(input, flagged ?? WithholdAll(), hasFailed: flagged is null, encoded.Span);
             return new StepOutcome { IsSteered = true };
         }
-        catch (Exception e) when (!stop.IsCancellationRequested)
+        catch (Exception e) when (!stop.IsCancellationRequested && e is not HospitalFailedException)
         {
             Encode(input, WithholdAll(), hasFailed: true, encoded.Span);
             return new StepOutcome(HasFailed: true, e);

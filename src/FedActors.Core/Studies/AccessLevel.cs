@@ -30,4 +30,7 @@ public enum AccessFeature
 
     /// <summary>Results without noise that show smaller counts than the policy's minimum.</summary>
     LowMinimumCount = 5,
+
+    /// <summary>A researcher's own code reads the patients.</summary>
+    Script = 6,
 }

@@ -18,6 +18,7 @@ public sealed record AccessNeed(AccessFeature Feature, ImmutableArray<string> Jo
         AccessFeature.Exploring => "Remove explore, and plan the jobs.",
         AccessFeature.TrainingWithoutNoise => "Add noise with job.privacy, or use the exact fit of a regression.",
         AccessFeature.MissingHospitals => "Without noise, remove participation.minimum and participation.fraction.",
+        AccessFeature.Script => "Give the model as a PyTorch network, which brings no code.",
         _ => "Raise minimum-count.",
     };
 
@@ -27,6 +28,7 @@ public sealed record AccessNeed(AccessFeature Feature, ImmutableArray<string> Jo
         AccessFeature.Exploring => "exploring without noise",
         AccessFeature.TrainingWithoutNoise => "training by gradient steps without noise",
         AccessFeature.MissingHospitals => "exact sums that may lack a hospital",
+        AccessFeature.Script => "a researcher's script",
         _ => "a minimum-count below the policy's",
     };
 

@@ -77,6 +77,7 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
             Find(AccessFeature.ExactJob, _ => true),
             Find(AccessFeature.Exploring, job => job.HasExplored, isInStudy: explores),
             Find(AccessFeature.TrainingWithoutNoise, job => job.CanHoldRows),
+            Find(AccessFeature.Script, job => job.RunsScript),
             Find(AccessFeature.MissingHospitals, job => !job.NeedsAll),
             Find(AccessFeature.LowMinimumCount, job => job.MinimumCount < leastCount, isInStudy: hasLowCount),
         ];

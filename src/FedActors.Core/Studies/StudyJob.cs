@@ -25,6 +25,7 @@ public sealed record StudyJob
         HasNoise = run.Job.HasNoise;
         MinimumCount = run.Job.MinimumCount;
         CanHoldRows = run.Limits.CanHoldRows;
+        RunsScript = run.Limits.RunsScript;
     }
 
     public AnalysisRun Run => OpenRun!();
@@ -49,6 +50,9 @@ public sealed record StudyJob
 
     /// <inheritdoc cref="Disclosure.CanHoldRows"/>
     public bool CanHoldRows { get; }
+
+    /// <inheritdoc cref="Disclosure.RunsScript"/>
+    public bool RunsScript { get; }
 
     /// <summary>As <see cref="SignedJob.NeedsAll"/>. For a planned job: as a researcher's program will sign it.
     /// </summary>

@@ -53,56 +53,39 @@ public static class DataFaults
     /// <remedy>Wait until it ends, stop it, or choose another folder with <c>--out</c>.</remedy>
     public static readonly FaultNumber OutputInUse = new(3002, ExitCode.Failed);
 
-    /// <summary>The job names another version of the training program than the hospital has installed. The program did
-    /// not run.</summary>
-    /// <remedy>At the hospital: review the job's version of the files, install it, and add its SHA-256 to <c>sha256 =
-    /// [...]</c> in the node file. The node needs no restart ([trainers.md](trainers.md#a-new-version-of-the-script)).
-    /// Then submit the job again. Or submit a job with the hospital's version.</remedy>
-    public static readonly FaultNumber TrainerChanged = new(4051, ExitCode.BadInput);
-
-    /// <summary>The hospital's training program ended before it had a result. A second program gets the task. If it
-    /// fails too, the hospital stays in the round with an update of zeros. Only the hospital's log shows this error.
+    /// <summary>A script ended before it had a result. A new process gets the task. If that fails too, the hospital
+    /// leaves the round. The researcher learns hospital and round, and only the hospital's log has the details.
     /// </summary>
-    /// <remedy>Read the program's output in the file that the message names. The script's own error is at its
-    /// end.</remedy>
+    /// <remedy>At the hospital, read the script's output in the file that the log names. The script's own error is at
+    /// its end. It can hold values of patients, so tell the researcher only the cause.</remedy>
     public static readonly FaultNumber TrainerFailed = new(4052, ExitCode.Failed);
 
-    /// <summary>The hospital's training program reported no new step for the time that its setting <c>patience</c>
-    /// allows. If the script does not report steps, it used almost no processor time. The node ended the
-    /// program.</summary>
-    /// <remedy>Read the program's output. If the program only needs longer for a step, raise <c>patience</c>.</remedy>
+    /// <summary>A script reported no new step within the <c>timeout</c> of its environment. If it does not report
+    /// steps, it used almost no processor time. The node ended it, and goes on as for FA-4052.</summary>
+    /// <remedy>Read the script's output. If it only needs longer for a step, raise <c>timeout</c>.</remedy>
     public static readonly FaultNumber TrainerHangs = new(4053, ExitCode.Failed);
 
-    /// <summary>The hospital's training program returned weights with other names or shapes than the job's model,
-    /// infinite weights, or predictions or metrics that do not fit the job. The node ignored them. A simulation says
-    /// what does not fit.</summary>
+    /// <summary>A script returned weights with other names or shapes than the job's model, infinite weights, or
+    /// predictions or metrics that do not fit the job. The node goes on as for FA-4052. A simulation says what does not
+    /// fit.</summary>
     /// <remedy>See [trainers.md](trainers.md#how-good-is-the-model) for predictions and metrics. Check that the script
     /// sends all weights of the model that it received. If weights are infinite, lower the script's learning
     /// rate.</remedy>
     public static readonly FaultNumber TrainerResultUnfit = new(4054, ExitCode.Failed);
 
-    /// <summary>The node cannot write to the folder in which it meets the training program, or cannot read from
-    /// it.</summary>
+    /// <summary>The node cannot write to a script's folder, or cannot read a file of the job.</summary>
     /// <remedy>Check the space on the disk, and that the node's user may write to the folder.</remedy>
     public static readonly FaultNumber TrainerFolderUnusable = new(4055, ExitCode.Failed);
 
-    /// <summary>The hospital has the job's version of the training program, but its node file does not list this
-    /// version. The program did not run.</summary>
-    /// <remedy>At the hospital: review the files, and add their SHA-256 to <c>sha256 = [...]</c> in the node file. The
-    /// node needs no restart. Then submit the job again.</remedy>
-    public static readonly FaultNumber TrainerNotApproved = new(4056, ExitCode.BadInput);
-
-    /// <summary>The training program used more memory, or more processes and threads, than the hospital allows. The
-    /// node ended it. A second program gets the task. If it fails too, the hospital stays in the round with an update
-    /// of zeros. Only the hospital's log shows this error.</summary>
-    /// <remedy>Let the script use smaller batches or fewer workers. Or raise <c>memory</c> or <c>processes</c> in the
-    /// trainer's settings ([trainers.md](trainers.md#limits)). The new limit holds from the next job.</remedy>
+    /// <summary>A script used more memory, or more processes and threads, than its environment allows. The node ended
+    /// it, and goes on as for FA-4052.</summary>
+    /// <remedy>Let the script use smaller batches or fewer workers. Or raise <c>memory</c> or <c>processes</c> of the
+    /// environment ([trainers.md](trainers.md#limits)), and restart the node.</remedy>
     public static readonly FaultNumber TrainerOverLimit = new(4057, ExitCode.Failed);
 
-    /// <summary>The training program's predictions or metrics may not belong to the job's model, so the node ignored
-    /// them. Either the program changed the weights in a task that only tests, or two tests of the same weights gave
-    /// different results. A simulation ends. At a hospital, only the log shows this error, and the result lacks this
-    /// hospital's test patients.</summary>
+    /// <summary>A script's predictions or metrics may not belong to the job's model. Either it changed the weights in a
+    /// task that only tests, or two tests of the same weights gave different results. The hospital leaves the round,
+    /// and a simulation ends.</summary>
     /// <remedy>If <c>task.round</c> is 0, let the script load <c>task.weights</c>, call <c>model.eval()</c>, test, and
     /// send the weights back. It must not train, fit anything or draw random numbers in such a task. See
     /// [trainers.md](trainers.md#how-good-is-the-model).</remedy>

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using FedActors.Data.Processes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
 
@@ -16,29 +16,15 @@ public static class EnvironmentCheck
     /// <summary>Whether this machine can isolate a process.</summary>
     public static bool HasSandbox => Sandbox.IsHere;
 
-    /// <summary>FA-4151 if the interpreter, the sandbox or a GPU is missing; else null. This starts no Python.
-    /// </summary>
-    public static Fault? FindObstacle(PythonEnvironment environment)
-    {
-        if (environment.FindPython() is null)
-            return Refuse(environment, "Its interpreter does not exist.", "Give the full path of a Python.");
-        if (environment.RequiresSandbox && !HasSandbox)
-            return Refuse(environment, "The machine has no working sandbox.",
-                "On Linux, install bubblewrap and allow user namespaces. Or set sandbox = optional there.");
-        var cards = GpuPool.FindOnThisMachine().Cards.Length;
-        return environment.Gpus > cards
-            ? Refuse(environment, $"It needs {environment.Gpus} GPUs, but the machine has {cards}.", "Lower gpus.")
-            : null;
-    }
-
-    /// <summary>Also imports PyTorch and the readers of images, in the sandbox.</summary>
+    /// <summary>Applies <see cref="EnvironmentRules"/>, and imports PyTorch and the readers of images.</summary>
     public static async Task<EnvironmentReport> RunAsync(PythonEnvironment environment, CancellationToken stop)
     {
         try
         {
             await using var worker = Start(environment, "check");
             var reply = await GreetAsync(worker, environment, new { }, stop);
-            return new(reply.Error is { } error ? Refuse(environment, error) : null, reply.Versions ?? "");
+            var fault = reply.Error is { } error ? EnvironmentRules.Refuse(environment, error) : null;
+            return new(fault, reply.Versions ?? "");
         }
         catch (FaultException e)
         {
@@ -57,14 +43,14 @@ public static class EnvironmentCheck
     {
         try
         {
-            if (FindObstacle(environment) is { } obstacle)
+            if (EnvironmentRules.FindObstacle(environment) is { } obstacle)
                 throw new FaultException(obstacle);
             return new WorkerProcess(environment, module, gpus, files);
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
             gpus?.Dispose();
-            throw new FaultException(Refuse(environment, $"Its process does not start: {e.Message}"));
+            throw new FaultException(EnvironmentRules.Refuse(environment, $"Its process does not start: {e.Message}"));
         }
     }
 
@@ -79,14 +65,8 @@ public static class EnvironmentCheck
         }
         catch (WorkerException e)
         {
-            throw new FaultException(Refuse(environment, $"Its process {e.Message}. {await worker.LastWords}".Trim()));
+            var reason = $"Its process {e.Message}. {await worker.LastWords}".Trim();
+            throw new FaultException(EnvironmentRules.Refuse(environment, reason));
         }
     }
-
-    internal static Fault Refuse(
-        PythonEnvironment environment, string reason,
-        string fix = "Install PyTorch 2, NumPy, Pillow, pydicom and nibabel there, or name another Python.") =>
-        new(NetworkFaults.EnvironmentUnfit,
-            $"The Python environment '{environment.Name}' cannot run networks. {PeerText.Safe(reason)}",
-            environment.Where, fix);
 }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Data.Processes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 
@@ -31,7 +31,7 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
         if (reply.Error is null)
             return _decoder;
         await StopAsync();
-        throw new FaultException(EnvironmentCheck.Refuse(environment, reply.Error));
+        throw new FaultException(EnvironmentRules.Refuse(environment, reply.Error));
     }
 
     /// <summary>The pixels of a file, or of the DICOM series in a folder; null if they cannot be read.</summary>

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using FedActors.Data.Processes;
-using FedActors.Data.Programs;
-using FedActors.Learning.Algorithms;
+using FedActors.Data.Scripts;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
@@ -104,14 +103,13 @@ public sealed class PythonRunner : INetworkRunner
 
     /// <inheritdoc/>
     public async ValueTask<BatchLoss> TrainAsync(
-        FedAvg plan, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop)
+        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop)
     {
         using var turn = await Turn.TakeAsync(_weightsTurn, stop);
         await SendWeightsAsync(weights, stop);
         _sentWeights = null;
-        var name = EnumText.Of(plan.Optimizer ?? Optimizer.Adam);
-        var weightDecay = plan.WeightDecay ?? 0;
-        await AskAsync(new { type = "optimizer", name, weightDecay, proximalMu = plan.Pull }, [], [], stop);
+        var (name, weightDecay, proximalMu) = optimizer;
+        await AskAsync(new { type = "optimizer", name, weightDecay, proximalMu }, [], [], stop);
         var total = new BatchLoss(0, 0);
         await foreach (var (rows, learningRate) in batches)
         {
@@ -147,7 +145,7 @@ public sealed class PythonRunner : INetworkRunner
         if (_process is { HasExited: false })
             return _process;
         await EndProcessAsync();
-        if (EnvironmentCheck.FindObstacle(_environment) is { } obstacle)
+        if (EnvironmentRules.FindObstacle(_environment) is { } obstacle)
             throw new FaultException(obstacle);
         if (!_job.Network.Files.IsEmpty)
             await _reader.StartAsync(stop);
@@ -188,7 +186,7 @@ public sealed class PythonRunner : INetworkRunner
             var fault = new Fault(NetworkFaults.RunnerFailed, $"The runner of the network {e.Message}.",
                 _environment.Where, "Check the machine's free memory, and the limits of the environment.");
             _log($"{fault}");
-            throw new FaultException(fault);
+            throw new HospitalFailedException(fault with { Where = "job.model" });
         }
 
         ValueTask<WorkerReply> ExchangeAsync(CancellationToken either) =>

@@ -7,7 +7,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using FedActors.Data.Processes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 
 namespace FedActors.Data.Networks;
 

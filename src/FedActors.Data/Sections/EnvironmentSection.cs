@@ -15,7 +15,7 @@ public static class EnvironmentSection
     public static ImmutableArray<PythonEnvironment> ReadAll(ISectionReader section) =>
         [.. section.Keys.Select(name => Read(section.Section(name), name))];
 
-    internal static ImmutableSortedDictionary<string, string> ReadVariables(ISectionReader reader)
+    private static ImmutableSortedDictionary<string, string> ReadVariables(ISectionReader reader)
     {
         foreach (var name in reader.Keys)
         {

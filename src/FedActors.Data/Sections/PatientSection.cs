@@ -29,7 +29,6 @@ public static class PatientSection
             data.Text("title", ""), words.Text("positive", ""), words.Text("plural", ""), words.Text("case", ""),
             data.Text("attribution", ""), data.Text("files-from", ""));
         words.Done();
-        data.Section("trainer");                                                // TrainerSection reads it
         var source = new PatientSource(query, where)
         {
             Database = database,

@@ -133,6 +133,9 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
                 Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", hospital.Id, turn.Offer.Id, fault);
                 Decline(turn, SessionCall.DescribeStorage(fault.Number));
                 break;
+            case StepExecutor.Failed { Fault: var fault }:
+                Decline(turn, Objection.Of(fault) with { Reason = DropReason.Failed });
+                break;
             case StepExecutor.StepFailed failed:
                 hospital.LogUnexpected(failed.Reason);
                 Decline(turn, new Objection(DropReason.Failed, UnexpectedDetail));

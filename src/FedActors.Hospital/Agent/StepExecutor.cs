@@ -79,6 +79,9 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     /// <param name="Reason">Kind and place of the exception.</param>
     public sealed record StepFailed(Train Task, string Reason) : Result(Task);
 
+    /// <summary>The job's script or network has failed. The hospital is absent from this round.</summary>
+    public sealed record Failed(Train Task, Fault Fault) : Result(Task);
+
     private readonly HashSet<string> _notes = [];                               // logged for the open job
     private OpenJob? _job;
 
@@ -284,6 +287,12 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         {
             task.Buffers.Return(update);
             return new Cancelled(task);
+        }
+        catch (HospitalFailedException e) when (noise is null)
+        {
+            task.Buffers.Return(update);
+            site.OnFailed(e.Faults[0]);
+            return new Failed(task, e.Faults[0]);
         }
         // Noise and the built-in trainers work on copies of the model.
         LargeGarbage.Collect(Math.Min(code.Bytes, GC.GetTotalAllocatedBytes() - allocated));

@@ -129,6 +129,8 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     {
         if (plan.Explore.Jobs == 0)
             return "";
+        if (_job.RunsScript)
+            return " Exploring does not cover scripts.";
         if (_job.Limits.CanHoldRows)
             return " Exploring does not cover training by gradient steps.";
         if (!_job.NeedsAll)

@@ -30,6 +30,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             new(WarningsHeading, review.ListWarnings()),
             DescribeChanges(review, words),
             .. review.Amendment is null ? DescribeStudy(review, words) : [],
+            .. review.ReadSources().Describe(),
             new(RisksHeading, ListRemainingRisks(review, words)),
             new("Decisions so far", ListDecisions(review.Study).Select(one => DescribeDecision(one, review.Study))),
             new(CommandsHeading, DescribeCommands(review)),
@@ -60,16 +61,20 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var namesakes = review.Planned
             .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
         var refusal = review.CheckAccess(job) is { } beyond ? $"{beyond.Code}: {beyond.What}" : null;
+        string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
         var planning = $"Version {review.Asked.Plan.Version} plans ANOTHER job under this name";
         Passage[] sections =
         [
             DescribeAccess(review, version, [job, .. namesakes]).Describe(before: words.Access),
-            new(WarningsHeading, review.ListFileObstacles(job.Run.Compiled).Prepend(refusal).OfType<string>()),
-            .. namesakes.Select(planned => DescribeQuestion(planning, CreateWords(review, review.Asked), planned)),
-            DescribeQuestion(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", words, job),
+            new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
+            .. namesakes.SelectMany(planned => DescribeJob(planning, CreateWords(review, review.Asked), planned)),
+            .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", words, job),
             new(RisksHeading, job.HasNoise ? [AccessWords.SideChannels] : []),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
+
+        IEnumerable<Passage> DescribeJob(string heading, StudyWords ofVersion, StudyJob one) =>
+            review.ReadSources(one.Run.Compiled).Describe().Prepend(DescribeQuestion(heading, ofVersion, one));
     }
 
     /// <summary>The used and the remaining allowances of an approved study.</summary>

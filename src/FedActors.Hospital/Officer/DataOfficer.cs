@@ -25,7 +25,7 @@ namespace FedActors.Hospital.Officer;
 /// </summary>
 public sealed class DataOfficer
 {
-    private const int LooksForWitness = 100;
+    private const int LooksForWitness = 100, LooksForSource = 600;
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(50);
 
@@ -125,6 +125,7 @@ public sealed class DataOfficer
         {
             RequireVersion(plan);
             RequireAccess(review.Study, review.Asked);
+            RequireReadable(review.ReadSources());
         }
         var keys = AcceptKeys(review);
         if (NeedsSnapshot(review))
@@ -209,6 +210,7 @@ public sealed class DataOfficer
         if (isApproved)
         {
             RequireAccess(study, study.Signed, study.Read(entry, Reader));
+            RequireReadable(Glance(name).ReadSources(entry.Signed.Job));
             RequireSeen(Glance(name), entry);
         }
         Record(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
@@ -503,6 +505,18 @@ public sealed class DataOfficer
                 Fix = "The researchers read this reason, and can ask for less. Raise maximum-access only if your "
                     + "hospital accepts the risks on the study's page.",
             });
+    }
+
+    // Else a researcher could hold her script back until the approval. A study arrives shortly before its files.
+    private void RequireReadable(ScriptSources sources)
+    {
+        var mayWait = !IsInBrowser && sources.FindMissing() is not null && OfficerLink.IsRunning(_node);
+        for (var look = 0; mayWait && look < LooksForSource && sources.FindMissing() is not null; look++)
+            Thread.Sleep(LookInterval);
+        if (sources.FindObstacle() is { } unread)
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {unread}", "",
+                "You can approve only source code that your page shows. Its warnings say what the files wait for. "
+                    + "After a refusal, they come again with the researchers' next amendment."));
     }
 
     // Only an approval compares the true number of patients with the public one. A job's refusal would reveal it.

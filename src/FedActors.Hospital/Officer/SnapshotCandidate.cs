@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Data;
 using FedActors.Data.Faults;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;

@@ -221,7 +221,7 @@ public sealed record StudyReview(
     public string Stamp(JobEntry? job = null)
     {
         var seen = $"{Study.Decisions.Count} {Asked.Hash} {job?.Decision?.At:O} {job?.Held?.Result} "
-            + $"{Candidate?.IsRenewal == true} "
+            + $"{Candidate?.IsRenewal == true} {(job is null ? null : ReadSources(job.Signed.Job).FindMissing())} "
             + string.Join('\n', ListWarnings());
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
     }
@@ -270,6 +270,8 @@ public sealed record StudyReview(
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
         warnings.AddRange(ListFileObstacles(Asked.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
+        if (MayApprove && ReadSources().FindObstacle() is { } unread)
+            warnings.Add($"The study cannot be approved now. {unread}");
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {Quote(fault)}"));
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
@@ -298,6 +300,17 @@ public sealed record StudyReview(
         }
         return warnings;
     }
+
+    /// <summary>The scripts of the version that an approval would approve. Those of an amendment are compared with the
+    /// approved ones.</summary>
+    internal ScriptSources ReadSources()
+    {
+        var approved = Amendment is null ? [] : Plan.Jobs.ExceptBy(Study.Approval!.UnknownJobs, job => job.Terms.Name);
+        return new ScriptSources(new FileStore(Node.Data), Plan.Name, Asked.Plan.Jobs, [.. approved]);
+    }
+
+    /// <summary>The whole script of one job.</summary>
+    internal ScriptSources ReadSources(CompiledJob job) => new(new FileStore(Node.Data), Plan.Name, [job], []);
 
     /// <summary>Why the node could not run these jobs when it last checked their files and environments.</summary>
     public IEnumerable<string> ListFileObstacles(params IEnumerable<CompiledJob> jobs)

@@ -6,7 +6,6 @@ using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 

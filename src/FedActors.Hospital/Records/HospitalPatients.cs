@@ -1,6 +1,6 @@
 using System.Text.Json;
 using FedActors.Data;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
@@ -30,17 +30,16 @@ public sealed class HospitalPatients
     /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own
     /// data.</param>
     /// <param name="open">Opens the hospital's trainer.</param>
-    /// <param name="log">Receives log messages about the hospital's own programs.</param>
-    /// <exception cref="FaultException">The holdout key or a program has a fault.</exception>
+    /// <param name="log">Receives log messages about scripts and networks.</param>
+    /// <exception cref="FaultException">The holdout key has a fault.</exception>
     public static HospitalPatients Load(
         HospitalNode plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
     {
         var key = KeyOf(plan, out var isNew);
         var programs =
-            new HospitalPrograms(plan.Settings.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
+            new HospitalPrograms(plan.Settings.Environments, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
             {
-                ReadAgain = () => plan.ReadAgain().Settings.Trainers,
-                Environments = plan.Settings.Environments,
+                ReadFile = new FileStore(plan.Data).Read,
                 LocateFile = new FileStore(plan.Data).Locate,
                 ProgramsAtOnce = plan.Settings.ProgramsAtOnce,
                 ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),

@@ -114,6 +114,9 @@ public sealed record HospitalSite(
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;
 
+    /// <summary>Hears that a script or a network has failed, before the hospital leaves the round.</summary>
+    public Action<Fault> OnFailed { get; init; } = _ => { };
+
     /// <summary>The limits on a job's updates, for a hospital without a policy. Null sets no limit.</summary>
     public UpdateLimits? Updates { get; init; }
 }

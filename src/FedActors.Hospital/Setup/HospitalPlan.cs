@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Data;
 using FedActors.Data.Processes;
-using FedActors.Data.Programs;
 using FedActors.Hospital.Policy;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
@@ -34,16 +33,13 @@ public sealed record HospitalPlan(
     /// <summary>The limits on jobs, if the hospital has no policy.</summary>
     public UpdateLimits Limits { get; init; } = PolicyFile.DefaultUpdates;
 
-    /// <summary>The hospital's own training programs.</summary>
-    public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];
-
-    /// <summary>The Python environments in which networks run.</summary>
+    /// <summary>The Python environments in which networks and scripts run.</summary>
     public ImmutableArray<PythonEnvironment> Environments { get; init; } = [];
 
     /// <summary>The file with the ids of patients who have opted out; null if there is none.</summary>
     public string? OptedOut { get; init; }
 
-    /// <summary>How many jobs may compute with a training program at the same time. At least 1.</summary>
+    /// <summary>How many jobs may compute with a network or a script at the same time. At least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;
 
     /// <summary>The management endpoint; null if it is off.</summary>

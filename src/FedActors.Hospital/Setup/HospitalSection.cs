@@ -24,8 +24,6 @@ public static class HospitalSection
             ProxyPlan.Read(reader.Section("proxy")),
             ReadDatasets(reader.Section("datasets"), privacy is not null), privacy, cluster)
         {
-            Trainers = [.. reader.Section("trainers").Keys.Select(name =>
-                TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
             Environments = EnvironmentSection.ReadAll(reader.Section("environments")),
             Limits = PolicyFile.DefaultUpdates with
             {

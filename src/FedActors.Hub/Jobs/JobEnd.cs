@@ -36,6 +36,11 @@ public static class JobEnd
         if (AreNeeded(refused, quorum, participants.Length))
             return Refuse(rules, refused, failed, place);
 
+        // These hospitals have tried twice already.
+        var broken = failed.Dropped.RemoveAll(drop => drop is not { Reason: DropReason.Failed, Number: not null });
+        if (AreNeeded(broken, quorum, participants.Length))
+            return Refuse(rules, broken, failed, place);
+
         ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
         if (AreNeeded(ahead, quorum, participants.Length))
             return new Fault(HubFaults.HubBehind,
@@ -87,6 +92,7 @@ public static class JobEnd
             DropReason.NotApproved => Consent.WithoutThem,
             DropReason.WeightAboveCap => "Submit the job under another name, with secure-aggregation { ring-bits = 64, "
                 + "weight-cap = N }. N is at least the nominal-patients of the largest hospital.",
+            DropReason.Failed => $"If the script or the network must change, amend the study. {Again}",
             DropReason.CannotCatchUp => "See FA-5029 in docs/errors.md.",
             _ => $"{Again} A corrected job file needs another job.name.",
         };
@@ -97,7 +103,8 @@ public static class JobEnd
         var lack = refused.Any(drop => rules.Require.Contains(drop.Hospital))
             ? "a hospital that the job requires is missing"
             : "too few hospitals are left";
-        return new Fault(number, $"{round} {lack}, since {Names(refused)} refused. {first.Detail}", "", fix);
+        var verb = first.Reason == DropReason.Failed ? "failed" : "refused";
+        return new Fault(number, $"{round} {lack}, since {Names(refused)} {verb}. {first.Detail}", "", fix);
     }
 
     private static string Names(ImmutableArray<Dropout> dropped) =>

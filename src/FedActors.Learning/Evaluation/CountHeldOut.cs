@@ -3,10 +3,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Designs;
-using FedActors.Tables.Inputs;
-using FedActors.Tables.Patients;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
 

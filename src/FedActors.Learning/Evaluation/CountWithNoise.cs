@@ -8,7 +8,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
 

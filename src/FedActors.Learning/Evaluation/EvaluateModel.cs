@@ -14,7 +14,7 @@ namespace FedActors.Learning.Evaluation;
 internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJob> jobIn)
 {
     /// <summary>Why a hospital may be unable to apply a trained model.</summary>
-    public const string FailureCause = "The training diverged, or a program failed.";
+    public const string FailureCause = "The training diverged.";
 
     public IAnalysis Compose()
     {
@@ -60,7 +60,7 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         if (result.Metrics is not { } metrics)
             return result;
         var cohort = state.Find<TrainingCohort>()!;
-        if (asSigned.Model.IsNetwork)
+        if (!asSigned.Model.IsBuiltIn)
             result = FinalPredictions.WarnOfUntested(result, state, cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
         return MetricWarnings.WarnOfBias(result, metrics, state.Find<EvaluationSums>()!.Patients);
     }
@@ -72,8 +72,8 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         if ((
             FindObstacle(job, state) ?? EvaluatePredictions.DescribeFailures(sums?.Failures, FailureCause)) is { } text)
             return text;
-        if (job.Model.IsProgram && (cohort.HeldOut == 0 || sums?.Patients == 0))
-            return "No program sent predictions for held-out patients.";
+        if (job.Model.IsScript && (cohort.HeldOut == 0 || sums?.Patients == 0))
+            return "No script sent predictions for held-out patients.";
         var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
         var fewest = job.FewestTested;
         return patients < fewest ? $"They have fewer than {fewest:#,0} test patients." : null;

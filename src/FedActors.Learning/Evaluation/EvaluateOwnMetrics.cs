@@ -11,7 +11,7 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
 
-/// <summary>One sum without noise gives the metrics that the job declares, for the final model. The hospitals' program
+/// <summary>One sum without noise gives the metrics that the job declares, for the final model. The script
 /// computes them for its held-out patients.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
 public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, TrainingJob> jobIn) : IAnalysis
@@ -19,7 +19,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
     public Disclosure Limits { get; } = new(MostRounds: 1)
     {
         Sums =
-            [asSigned.Model.IsNetwork ? "sums of the patients' Dice" : "sums of the metrics that the program computes"],
+            [asSigned.Model.IsNetwork ? "sums of the patients' Dice" : "sums of the metrics that the script computes"],
     };
 
     public VectorLengths Longest => new(new OwnMetricsQuestion(asSigned, GlobalModel.None).Length);
@@ -59,7 +59,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
         if (job.Model.IsNetwork)
             return result.Explain("A patient's Dice adds the overlaps and sizes of all her masks, at the network's "
                 + "resolution. Two empty masks give 1. We report the mean over patients, with Student's interval.");
-        return result.Explain("The hospitals' program computed the declared metrics. Each is a mean over the held-out "
+        return result.Explain("The script computed the declared metrics. Each is a mean over the held-out "
             + "patients of all hospitals, with Student's interval.");
     }
 
@@ -69,13 +69,10 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
         if (sums.Estimate(fewest) is not { } own)
             return result.Warn(AnalysisFaults.NotEvaluated,
                 $"The result has no '{name}', because fewer than {fewest} held-out patients have a value. Hold out "
-                + "more patients. A program must send it under this name.");
+                + "more patients. A script must send it under this name.");
         if (sums.Patients < sums.Tested)
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The model gave no '{name}' for some held-out patients. The mean leaves them out.");
-        if (own.FindInterval() is null)
-            result = result.Warn(AnalysisFaults.MetricIncomplete, $"'{name}' has no interval, because the program sent "
-                + "one mean for a hospital. Send one value for each held-out patient.");
         if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The range of '{name}' is so wide that its values were "

@@ -1,7 +1,6 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.NoisySums;
@@ -9,8 +8,6 @@ using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
 

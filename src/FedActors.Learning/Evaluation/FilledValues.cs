@@ -16,9 +16,9 @@ internal sealed class FilledValues(ModelPlan model)
 {
     private readonly DesignMatrix _matrix = model.Design.Matrix;
 
-    // A program prepares its columns itself.
+    // A script prepares its columns itself.
     private readonly List<Variable> _inputs =
-        model is { IsProgram: false, Design.FillsMissing: true } ? [.. model.Design.Matrix.Asked.Variables] : [];
+        model is { IsScript: false, Design.FillsMissing: true } ? [.. model.Design.Matrix.Asked.Variables] : [];
 
     public int Length => _inputs.Count;
 

@@ -14,7 +14,7 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
 
-/// <summary>Applies the final model at a hospital. A program may need a long time, so all sums share one run.</summary>
+/// <summary>Applies the final model at a hospital. A script may need a long time, so all sums share one run.</summary>
 internal static class FinalPredictions
 {
     private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
@@ -31,8 +31,7 @@ internal static class FinalPredictions
         };
     }
 
-    /// <summary>Null if the model has diverged or its program fails. The job then ends with a warning, and keeps its
-    /// model.</summary>
+    /// <summary>Null if the model has diverged. The job then ends with a warning, and keeps its model.</summary>
     public static async ValueTask<Predictions?> GetAsync(
         JobPatients patients, TrainingJob job, GlobalModel weights, CancellationToken stop)
     {
@@ -48,13 +47,13 @@ internal static class FinalPredictions
         return rows;
     }
 
-    /// <summary>Warns if the test of a network has fewer patients than the first sum has counted.</summary>
+    /// <summary>Warns if a test has fewer patients than the first sum has counted.</summary>
     public static JobResult WarnOfUntested(JobResult result, State state, double counted)
     {
         if (result.Metrics is null || state.Find<EvaluationSums>() is not { } sums || sums.Patients >= counted)
             return result;
         return result.Warn(AnalysisFaults.MetricIncomplete,
-            "The test lacks some patients. The network's output was not finite for them, or a hospital was absent.");
+            "The test lacks some patients. The model's output was not finite for them, or a hospital was absent.");
     }
 
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
@@ -74,7 +73,7 @@ internal static class FinalPredictions
             var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), stop);
             return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
         }
-        catch (FaultException)
+        catch (FaultException e) when (e is not HospitalFailedException)
         {
             return null;
         }

@@ -40,8 +40,8 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
             var rows = job.Evaluation.Selects ? trainer.ValidateAsync(model, stop) : trainer.PredictAsync(model, stop);
             Count(await rows, answer.Span);
         }
-        // A failed test must not end a long training.
-        catch (FaultException)
+        // A model that gives no numbers must not end a long training.
+        catch (FaultException e) when (e is not HospitalFailedException)
         {
             answer.Span.Fill(WideNumbers.Withheld);
             answer.Span[FailuresAt] = 1;

@@ -21,12 +21,12 @@ internal sealed class PatientTableQuestion : ITableQuestion
     private const int FilledAt = 4;
 
     private readonly ModelDesign _design;
-    private readonly bool _isOfProgram;
+    private readonly bool _isOfScript;
 
     public PatientTableQuestion(TrainingJob decided)
     {
         _design = decided.Model.Design;
-        _isOfProgram = decided.Model.IsProgram;
+        _isOfScript = decided.Model.IsScript;
         HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         Table = new TableCounts(ListColumns(), by: null);
         Filled = new FilledValues(decided.Model);
@@ -51,7 +51,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
     /// </summary>
     public static long MeasureLongest(TrainingJob job)
     {
-        var later = job.Model.IsProgram ? [] : job.Model.Design.Columns.Skip(MostInputs);
+        var later = job.Model.IsScript ? [] : job.Model.Design.Columns.Skip(MostInputs);
         var ofLater = later.Sum(input => input.Values.Length + 1L + MomentSums.Length);
         return new PatientTableQuestion(job).Length + ofLater;
     }
@@ -100,7 +100,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
     }
 
     private IEnumerable<string> ListNeededColumns() =>
-        _isOfProgram ? _design.Target.Columns : _design.ListColumns();
+        _isOfScript ? _design.Target.Columns : _design.ListColumns();
 
     private IEnumerable<DeclaredColumn> ListColumns()
     {
@@ -113,8 +113,8 @@ internal sealed class PatientTableQuestion : ITableQuestion
             yield return target.AsInput();
         else if (target.Name.Length > 0)
             yield return new DeclaredColumn(target.Name, ColumnType.Number);
-        // Only a program knows what its columns mean.
-        if (_isOfProgram)
+        // Only a script knows what its columns mean.
+        if (_isOfScript)
             yield break;
         foreach (var input in _design.Columns.Take(MostInputs))
             yield return input;

@@ -78,10 +78,6 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
             "job.model.file", "Export and submit the network with the version of FedActors that the hospitals have.");
     }
 
-    /// <summary>The section <c>model</c> of a job that trains this network.</summary>
-    public ModelSettings AddTo(ModelSettings settings) =>
-        settings with { Network = Description, Tensors = Layout.Lines, Numbers = ElementType.Float32 };
-
     private static long MeasureGraph(Safetensors.Header header, Metadata metadata)
     {
         var trained = header.Tensors.TakeLast(metadata.Trained.Length).ToList();

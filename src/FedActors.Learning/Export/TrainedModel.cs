@@ -5,7 +5,6 @@ using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
@@ -28,7 +27,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     private const string Schema = "fedactors.model/3";
     private const string WeightsFile = "model.safetensors";
 
-    // The weights of a larger model, of a network and of a program are only in model.safetensors.
+    // The weights of a larger model, of a network and of a script are only in model.safetensors.
     private const int MostWeightsInJson = 100_000;
 
     private static readonly JsonSerializerOptions Json = new()
@@ -51,7 +50,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>The result's warnings about the model, such as FA-4030; null if there are none.</summary>
     public string? Warning { get; init; }
 
-    /// <summary>How to derive the target, and a program's inputs, if they are variables.</summary>
+    /// <summary>How to derive the target, and a script's inputs, if they are variables.</summary>
     public KeptVariables Variables { get; init; } = KeptVariables.None;
 
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
@@ -73,14 +72,14 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>The content of <c>model.json</c>.</summary>
     public byte[] ToJson()
     {
-        var isExternal = Model.Kind == ModelKind.External;
+        var isScript = Model.Kind == ModelKind.Script;
         var file = new JsonObject
         {
             ["schema"] = Schema,
             ["job"] = Job,
             ["kind"] = EnumText.Of(Model.Kind),
             ["formula"] = Formula,
-            ["preparation"] = isExternal ? "" : "The inputs are the features of the design: the columns of R's "
+            ["preparation"] = isScript ? "" : "The inputs are the features of the design: the columns of R's "
                 + "model.matrix, each as (value - centre) / scale. A design without a formula adds its inputs. Then "
                 + "fill stands for a missing number, and an unknown level counts as missing.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
@@ -228,7 +227,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// The prediction for each row of a table: the probability, the number, or the relative hazard.
     /// For classes, the probability of each class, row after row. With a baseline, the risk until each of its times.
     /// </summary>
-    /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a program
+    /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a script
     /// can apply this model.</exception>
     /// <param name="network">Computes the answers of a network for some records; null for any other model.</param>
     public double[] Predict(Table table, Func<Records, double[]>? network = null)
@@ -264,10 +263,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     // A row that lacks a value of a formula gets NaN.
     private double[] Apply(Table table, Func<Records, double[]> compute)
     {
-        if (Model.Kind == ModelKind.External)
+        if (Model.Kind == ModelKind.Script)
             throw new FaultException(new Fault(
-                AnalysisFaults.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
-                "model.json", "Load model.safetensors in that program."));
+                AnalysisFaults.ScriptCannotStart, "Only its script can apply this model.",
+                "model.json", "Load model.safetensors in that script."));
         var images = Model.Network?.Images.Select(image => image.Column) ?? [];
         if (TableRules.FindMissing(Design.Columns.Select(input => input.Name).Concat(images), table) is { } missing)
             throw new FaultException(missing);
@@ -321,7 +320,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
 
     private string Formula => Model.Kind switch
     {
-        ModelKind.External => $"the program {Model.Trainer} knows what the tensors in model.safetensors mean",
+        ModelKind.Script => "the job's script knows what the tensors in model.safetensors mean",
         ModelKind.Torch => "model.safetensors has the graph of the network, and its state_dict",
         _ => ModelCatalog.Create(Model).Formula + (Design.Target.HasLogLink ? "; the prediction is exp(number)" : ""),
     };

@@ -12,21 +12,14 @@ public static class Divergence
         + "2. If the data are right, divide job.training.learning-rate by 10. "
         + "Many inputs that resemble each other need short steps.";
 
-    /// <summary>The advice for a program of the hospitals. The job's learning rate does not reach it.</summary>
-    public const string ChecksOfPrograms = "Check the training program: the scale of its inputs, and the length of "
-        + "its steps. 'fedactors simulate' keeps the program's output.";
+    /// <summary>The advice for a script. The job's learning rate does not reach it.</summary>
+    public const string ChecksOfScripts = "Check the script: the scale of its inputs, and the length of its steps. "
+        + "'fedactors simulate' keeps its output.";
 
-    /// <summary>The fault of a job whose model a program of the hospitals trains.</summary>
-    public static Fault OfPrograms { get; } =
-        new(JobFaults.NotFinite, "The training program failed at all hospitals.",
-            "job.model.trainer",
-            "The log of each hospital's node says why. 'fedactors simulate' shows what the program says.");
-
-    /// <summary>The fault of a job whose PyTorch network gives no update.</summary>
+    /// <summary>The fault of a hospital whose PyTorch network gives no update.</summary>
     public static Fault OfNetworks { get; } = new(JobFaults.NotFinite,
-        "At all hospitals, the network's loss was not finite for most rows, or its runner failed.", "job.training",
-        "Divide job.training.learning-rate by 10, and check that the loss never divides by 0. A hospital's log tells "
-        + "of a runner that failed.");
+        "The network's weights, or its loss for most rows, were not finite.", "job.training",
+        "Divide job.training.learning-rate by 10, and check that the loss never divides by 0.");
 
     /// <param name="what">What diverged, with the round if it is known.</param>
     public static Fault Fault(string what) => new(

@@ -6,14 +6,14 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Models;
 
-/// <summary>What a model reads and predicts, and where its weights lie. Reports, exports and the hospitals' programs
+/// <summary>What a model reads and predicts, and where its weights lie. Reports, exports and the scripts
 /// need no more. It says nothing about how the model computes or learns.</summary>
 /// <param name="Kind">As a job file names it, such as <c>logistic-regression</c>.</param>
 /// <param name="Design">The inputs and the target.</param>
 public sealed record ModelFacts(string Kind, ModelDesign Design, OutcomeKind Outcome, ModelLayout Layout)
 {
-    /// <summary>The hospitals' program that computes the model; null for a model of FedActors.</summary>
-    public NamedProgram? Program { get; init; }
+    /// <summary>The script that computes the model; null for any other model.</summary>
+    public TrainingScript? Script { get; init; }
 
     /// <inheritdoc cref="ModelPlan.Network"/>
     public NetworkDescription? Network { get; init; }
@@ -32,7 +32,7 @@ public sealed record ModelFacts(string Kind, ModelDesign Design, OutcomeKind Out
         .Single(kind => ModelTraits.Of(kind) is { HasHessian: true } traits && traits.Outcomes.Contains(outcome)));
 }
 
-/// <summary>A program of the hospitals, as a job names it.</summary>
-/// <param name="Sha256">Of the program's files, as text.</param>
-/// <param name="Settings">Texts of <see cref="ProgramSetting"/>, sorted by key.</param>
-public sealed record NamedProgram(string Name, string Sha256, ImmutableArray<string> Settings);
+/// <summary>A training script. The job's terms name its files: see <see cref="ScriptFiles"/>.</summary>
+/// <param name="Run">The path of the file that starts, in the script's folder.</param>
+/// <param name="Settings">Texts of <see cref="ScriptSetting"/>, sorted by key.</param>
+public sealed record TrainingScript(string Run, ImmutableArray<string> Settings);

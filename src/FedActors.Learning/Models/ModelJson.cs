@@ -25,12 +25,12 @@ public static class ModelJson
         WriteKeysOfKind(model, description);
         if (!model.IsBuiltIn)
             description["layout"] = JsonSerializer.SerializeToNode(model.Tensors);
-        if (model.IsProgram || model.Element == ElementType.Float32)
+        if (model.IsScript || model.Element == ElementType.Float32)
             description["numbers"] = EnumText.Of(model.Element);
         return description;
     }
 
-    /// <summary>Adds the keys that only some models have. A prediction does not need the hash of a program.</summary>
+    /// <summary>Adds the keys that only some models have.</summary>
     public static void WriteKeysOfKind(ModelPlan model, JsonObject file)
     {
         if (!model.Encoders.IsEmpty)
@@ -46,11 +46,8 @@ public static class ModelJson
             file["activation"] = EnumText.Of(model.Activation);
         }
 
-        if (model.IsProgram)
-        {
-            file["trainer"] = model.Trainer;
+        if (model.IsScript)
             file["statistics"] = JsonSerializer.SerializeToNode(model.Statistics);
-        }
     }
 
     /// <summary>Reads <see cref="Describe"/> from a text that a stranger may have written.</summary>
@@ -97,10 +94,9 @@ public static class ModelJson
                 Network = SettingsJson.Read<NetworkDescription>(description["network"]?.ToJsonString() ?? ""),
                 Tensors = ReadList<string>(description["layout"]) ?? [],
             };
-        if (settings.Kind == ModelKind.External)
+        if (settings.Kind == ModelKind.Script)
             settings = settings with
             {
-                Trainer = (string?)description["trainer"] ?? "",
                 Tensors = ReadList<string>(description["layout"]) ?? [],
                 Statistics = ReadList<string>(description["statistics"]) ?? ModelPlan.UsualStatistics,
             };

@@ -18,8 +18,8 @@ public enum ModelKind
     [Caption("multilayer perceptron")] Mlp = 4,
     Cox = 5,
 
-    /// <summary>A program of the hospitals trains the model. Only the program knows what the parameters mean.</summary>
-    [Caption("that of a program")] External = 7,
+    /// <summary>A script that travels with the job trains the model. Only it knows what the weights mean.</summary>
+    [Caption("that of a script")] Script = 7,
 
     /// <summary>A graph of tensor operations that travels with the job. The hospitals' runner computes it.</summary>
     [Caption("PyTorch network")] Torch = 8,
@@ -43,7 +43,7 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
         ModelKind.Torch => new(
             [OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Real, OutcomeKind.Nothing],
             HasHessian: false, IsAdditive: true),
-        ModelKind.External => new(
+        ModelKind.Script => new(
             [OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Labels, OutcomeKind.Real, OutcomeKind.Nothing],
             HasHessian: false, IsAdditive: true),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown kind of model."),
@@ -55,7 +55,7 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
 /// <param name="Features">Names of the inputs, in order.</param>
 public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 {
-    /// <summary>What the model learns. Only perceptrons and programs have a choice.</summary>
+    /// <summary>What the model learns. Only perceptrons and scripts have a choice.</summary>
     public OutcomeKind Outcome { get; init; } = OutcomeKind.Binary;
 
     /// <summary>Names of the classes or labels, in the order of their numbers. Empty for other outcomes.</summary>
@@ -77,22 +77,19 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     public ElementType Element { get; init; } = ElementType.Float64;
 
-    /// <summary>The name of the hospitals' program; empty for a model of FedActors.</summary>
-    public string Trainer { get; init; } = "";
+    /// <summary>For a script: the file that starts. A model's description does not have it.</summary>
+    public string Run { get; init; } = "";
 
-    /// <summary>SHA-256 of the program's files, as text.</summary>
-    public string Program { get; init; } = "";
-
-    /// <summary>For a program or a network: name and sizes of each trained tensor, as in <c>weight 16x3</c>.
+    /// <summary>For a script or a network: name and sizes of each trained tensor, as in <c>weight 16x3</c>.
     /// </summary>
     public ImmutableArray<string> Tensors { get; init; } = [];
 
-    /// <summary>The settings for the hospitals' program, as texts of <see cref="ProgramSetting"/>, sorted by
+    /// <summary>The settings for the script, as texts of <see cref="ScriptSetting"/>, sorted by
     /// key.</summary>
     public ImmutableArray<string> Settings { get; init; } = [];
 
-    /// <summary>Whether a program of the hospitals trains the model, and nobody else knows what it does.</summary>
-    public bool IsProgram => Kind == ModelKind.External;
+    /// <summary>Whether a script trains the model, and nobody else knows what it does.</summary>
+    public bool IsScript => Kind == ModelKind.Script;
 
     /// <summary>Null unless the model is a PyTorch network.</summary>
     public NetworkDescription? Network { get; init; }
@@ -103,17 +100,17 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public bool IsNetwork => Kind == ModelKind.Torch;
 
     /// <summary>Whether the node computes the model in its own process.</summary>
-    public bool IsBuiltIn => !IsProgram && !IsNetwork;
+    public bool IsBuiltIn => !IsScript && !IsNetwork;
 
-    /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A program of the hospitals
+    /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A script
     /// prepares its inputs itself.</summary>
-    public bool IsDecided => IsProgram || Design.IsDecided;
+    public bool IsDecided => IsScript || Design.IsDecided;
 
     /// <summary>The names of BatchNorm's running statistics in PyTorch and in Keras.</summary>
     public static ImmutableArray<string> UsualStatistics { get; } =
         ["*running_mean", "*running_var", "*moving_mean*", "*moving_variance*"];
 
-    /// <summary>For a program: patterns for the tensors that hold running statistics.</summary>
+    /// <summary>For a script: patterns for the tensors that hold running statistics.</summary>
     public ImmutableArray<string> Statistics { get; init; } = UsualStatistics;
 
     /// <summary>Tensors and outcome of the model. They follow from its kind.</summary>
@@ -126,13 +123,13 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     private ModelLayout CreateLayout()
     {
         var layout = OfKind() with { Element = Element };
-        return Kind == ModelKind.External ? layout.MarkStatistics(Statistics) : layout;
+        return Kind == ModelKind.Script ? layout.MarkStatistics(Statistics) : layout;
     }
 
     private ModelLayout OfKind() => Kind switch
     {
         ModelKind.Mlp => ModelLayout.Dense([Features.Length, .. Hidden, Math.Max(1, Classes.Length)], Outcome),
-        ModelKind.External or ModelKind.Torch => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
+        ModelKind.Script or ModelKind.Torch => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
         _ => ModelLayout.Linear(ModelTraits.Of(Kind).Outcomes.Single(), Features.Length, Classes.Length),
     };
 
@@ -144,7 +141,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     /// <inheritdoc cref="Layout" path="/exception"/>
     public ModelFacts ToFacts() => new(EnumText.Of(Kind), Design, Outcome, Layout)
     {
-        Program = IsProgram ? new NamedProgram(Trainer, Program, Settings) : null,
+        Script = IsScript ? new TrainingScript(Run, Settings) : null,
         Network = Network,
         Environment = Environment,
         Encoders = Encoders,

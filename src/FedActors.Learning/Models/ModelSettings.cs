@@ -17,8 +17,8 @@ public sealed record ModelSettings : IStartSection
 
     [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
-        + "layers, for any of these but survival. torch: a PyTorch network, see docs/networks.md. external: a "
-        + "program of the hospitals, see docs/trainers.md.")]
+        + "layers, for any of these but survival. torch: a PyTorch network, see docs/networks.md. script: your "
+        + "own training loop, see docs/trainers.md.")]
     [Caption("Kind of model")]
     public ModelKind Kind { get; init; } = ModelKind.LogisticRegression;
 
@@ -35,33 +35,26 @@ public sealed record ModelSettings : IStartSection
     [Caption("Precision of the weights")]
     public ElementType Numbers { get; init; } = ElementType.Float64;
 
-    [Setting("external only: the name of the hospitals' program that trains the model. Each hospital decides what it "
-        + "runs under this name: node.hospital.trainers.", Example = "chest", OnlyFor = "external")]
-    [Caption("Program")]
-    public string Trainer { get; init; } = "";
+    /// <inheritdoc cref="ModelPlan.Run"/>
+    [Caption("The script starts with")]
+    public string Run { get; init; } = "";
 
-    [Setting("external only: SHA-256 of the program's files. Hospitals with other files decline the job. 'fedactors "
-        + "job submit' fills it in from job.data.trainer.", Example = "\"...\"", OnlyFor = "external")]
-    [Caption("SHA-256 of the program")]
-    public string Sha256 { get; init; } = "";
-
-    [Setting("external only: name and sizes of each tensor, as in [weight 16x3]. Left out, start gives them.",
-        Example = "[\"weight 16x3\", \"bias 16\"]", OnlyFor = "external")]
-    [Caption("Tensors of the model")]
+    /// <summary>As <see cref="ModelPlan.Tensors"/>. The client takes them from the file with the weights.</summary>
+    [Caption(CaptionAttribute.Elsewhere)]
     public ImmutableArray<string> Tensors { get; init; } = [];
 
-    [Setting("external only: the tensors that hold running statistics, such as those of BatchNorm. * stands for any "
+    [Setting("script only: the tensors that hold running statistics, such as those of BatchNorm. * stands for any "
         + "text. They become plain weighted means. secure-aggregation.range and server optimisers do not apply to "
-        + "them. With noise, they keep their start values.", OnlyFor = "external")]
+        + "them.", OnlyFor = "script")]
     [Caption("Tensors with running statistics")]
     public ImmutableArray<string> Statistics { get; init; } = ModelPlan.UsualStatistics;
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
-    [Caption("Settings for the program")]
+    [Caption("Settings for the script")]
     public ImmutableArray<string> Settings { get; init; } = [];
 
-    [Setting("torch only: the name of the hospitals' Python environment, in node.hospital.environments. Left out: "
-        + "default.", Example = "gpu", OnlyFor = "torch")]
+    [Setting("torch and script only: the name of the hospitals' Python environment, in node.hospital.environments. "
+        + "Left out: default.", Example = "gpu", OnlyFor = "torch or script")]
     [Caption("Python environment")]
     public string? Environment { get; init; }
 
@@ -69,11 +62,14 @@ public sealed record ModelSettings : IStartSection
     [Caption(CaptionAttribute.Elsewhere)]
     public NetworkDescription? Network { get; init; }
 
-    public string? FindProgram() => Kind == ModelKind.External ? Trainer : null;
+    public bool RunsScript() => Kind == ModelKind.Script;
 
-    public bool ListsTensors() => !Tensors.IsEmpty;
+    public bool RunsNetwork() => Kind == ModelKind.Torch;
 
-    public IProgramSection WithSettings(ImmutableArray<string> settings) => this with { Settings = settings };
+    public IStartSection WithNetwork(NetworkDescription network) => this with { Network = network };
+
+    public IScriptSection WithScript(TrainingScript script) =>
+        this with { Run = script.Run, Settings = script.Settings };
 
     public IStartSection WithTensors(ImmutableArray<string> tensors, ElementType numbers) =>
         this with { Tensors = tensors, Numbers = numbers };
@@ -84,9 +80,9 @@ public sealed record ModelSettings : IStartSection
     {
         if (Kind != ModelKind.Mlp && Hidden is not null)
             throw SettingFault.Forbid("model.hidden", "only an mlp has hidden layers");
-        if (Kind != ModelKind.External && FindKeyOfProgram() is { } key)
-            throw SettingFault.Forbid($"model.{key}", "the model is no program");
-        if (Kind != ModelKind.Torch && (Network is not null || Environment is not null))
+        if (Kind != ModelKind.Script && FindKeyOfScript() is { } key)
+            throw SettingFault.Forbid($"model.{key}", "the model is no script");
+        if (Kind != ModelKind.Torch && Network is not null)
             throw SettingFault.Forbid("model.file", "the model is no PyTorch network");
 
         var model = new ModelPlan(Kind, []) { Outcome = ModelTraits.Of(Kind).Outcomes[0], Element = Numbers };
@@ -99,10 +95,10 @@ public sealed record ModelSettings : IStartSection
                 Environment = Environment ?? DefaultEnvironment,
                 Tensors = Tensors,
             },
-            ModelKind.External => model with
+            ModelKind.Script => model with
             {
-                Trainer = Trainer,
-                Program = Sha256,
+                Run = Run,
+                Environment = Environment ?? DefaultEnvironment,
                 Tensors = Tensors,
                 Statistics = Statistics,
                 Settings = Settings,
@@ -119,10 +115,10 @@ public sealed record ModelSettings : IStartSection
             "Name the file that the Python package has written. See docs/networks.md.");
     }
 
-    private string? FindKeyOfProgram() => this switch
+    private string? FindKeyOfScript() => this switch
     {
-        { Trainer.Length: > 0 } => "trainer",
-        { Sha256.Length: > 0 } => "sha256",
+        { Run.Length: > 0 } => "run",
+        { Environment: not null, Network: null } => "environment",
         { Tensors.IsEmpty: false, Network: null } => "tensors",
         { Settings.IsEmpty: false } => "settings",
         _ => null,

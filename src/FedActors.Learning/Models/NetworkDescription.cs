@@ -14,6 +14,9 @@ public sealed record ImageColumn(string Column, ImmutableArray<int> Shape, Immut
     /// <summary>The numbers in one image.</summary>
     public int Length => Shape.Aggregate((product, size) => product * size);
 
+    /// <summary>The ends of the <see cref="Window"/>; null if there is none.</summary>
+    public (double Low, double High)? FindWindow() => Window is [var low, var high] ? (low, high) : null;
+
     internal bool IsValid()
     {
         if (Shape.Length is not (3 or 4) || Shape.Any(size => size < 1))

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 
@@ -33,7 +32,7 @@ public interface INetworkRunner : IAsyncDisposable
 
     /// <summary>Takes one step for each batch with a new optimiser, and changes the weights in place.</summary>
     ValueTask<BatchLoss> TrainAsync(
-        FedAvg plan, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop);
+        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop);
 }
 
 /// <summary>What follows from the shapes of a network, whatever the patients are.</summary>
@@ -60,3 +59,8 @@ public sealed class RowBlock(int rows, int rowLength)
     /// <summary>A part of the <see cref="Values"/>.</summary>
     public Memory<float> GetRow(int place) => Values.AsMemory(place * rowLength, rowLength);
 }
+
+/// <summary>The optimizer that a runner creates for one round.</summary>
+/// <param name="Name">adam or sgd.</param>
+/// <param name="ProximalMu">FedProx's pull towards the round's model; 0 for none.</param>
+public sealed record OptimizerOptions(string Name, double WeightDecay, double ProximalMu);

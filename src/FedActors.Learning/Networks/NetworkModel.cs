@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using FedActors.Core.Steps;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
@@ -57,7 +58,9 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
     {
         if (Network.Mask is not null)
             return await MeasureDiceAsync(weights, records, stop);
-        var answers = await PredictAsync(weights, records, stop).ToListAsync(stop);
+        var answers = new List<double[]>();
+        await foreach (var answer in PredictAsync(weights, records, stop))
+            answers.Add(answer);
         var failed = records.Patients.Where((_, row) => double.IsNaN(answers[row][0])).ToHashSet();
         if (2 * failed.Count > records.Count)
             failed.Clear();
@@ -81,7 +84,9 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
         var rows = await OpenAsync(NetworkPass.Gradient, records, stop);
         var random = new Random(seed.GetHashCode());
         var total = plan.CountRows(records.Rows.Length);
-        return await runner.TrainAsync(plan, weights, ListBatchesAsync(), stop);
+        var name = EnumText.Of(plan.Optimizer ?? Optimizer.Adam);
+        var optimizer = new OptimizerOptions(name, plan.WeightDecay ?? 0, plan.Pull);
+        return await runner.TrainAsync(optimizer, weights, ListBatchesAsync(), stop);
 
         async IAsyncEnumerable<TrainingBatch> ListBatchesAsync()
         {

@@ -74,17 +74,17 @@ public sealed record EvaluationPlan
     [Caption("Held-out patients never train")]
     public bool AlwaysHoldOut { get; init; }
 
-    [Setting("Share of the remaining patients that validates: keep = best and patience choose on them, and a program "
+    [Setting("Share of the remaining patients that validates: keep = best and patience choose on them, and a script "
         + "gets them as its held-out rows while it trains. They neither train nor test the model. auto: 0.125 for "
-        + "such a job, and else 0. A program without a validation loop can set 0, and so train on more patients.",
+        + "such a job, and else 0. A script without a validation loop can set 0, and so train on more patients.",
         Maximum = 0.9, Word = "auto")]
     [Caption("Share of the other patients who validate")]
     public double? Validation { get; init; }
 
-    [Setting("Metrics that the hospitals' own program computes for each held-out patient. Each has a range, and says "
+    [Setting("Metrics that the script computes for each held-out patient. Each has a range, and says "
         + "whether higher or lower is better. The result gives their means. See docs/trainers.md.",
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
-    [Caption("Metrics of the program")]
+    [Caption("Metrics of the script")]
     public ImmutableArray<Metric> Metrics { get; init; } = [];
 
     [Setting("Categories or conditions. The table performance has the metrics of the final model in each of their "

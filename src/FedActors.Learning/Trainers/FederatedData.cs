@@ -10,7 +10,7 @@ namespace FedActors.Learning.Trainers;
 /// <summary>One hospital's patients: those for training, and those held out at the hospital (may be empty).</summary>
 public sealed record HospitalData(HospitalId Hospital, PatientTable Train, PatientTable Test)
 {
-    /// <summary>The records behind <see cref="Train"/>, for a program that reads the columns itself.</summary>
+    /// <summary>The records behind <see cref="Train"/>, for a script that reads the columns itself.</summary>
     public Records? TrainRecords { get; init; }
 
     /// <summary>The records behind <see cref="Test"/>.</summary>

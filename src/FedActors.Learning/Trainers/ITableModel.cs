@@ -8,7 +8,7 @@ using FedActors.Statistics.Evaluation;
 namespace FedActors.Learning.Trainers;
 
 /// <summary>The weights of a job that predict a target from a table of patients. A hospital needs no more to choose
-/// the rows and the program for them. The job may train the weights, or only evaluate them.</summary>
+/// the rows and the script for them. The job may train the weights, or only evaluate them.</summary>
 public interface ITableModel : IJobModel
 {
     JobContext Job { get; }
@@ -21,11 +21,11 @@ public interface ITableModel : IJobModel
     /// <summary>Whether the job evaluates a finished model on all its patients.</summary>
     bool OnlyEvaluates { get; }
 
-    /// <summary>The columns that only divide the test into subgroups. The hospitals' program does not get them, so they
+    /// <summary>The columns that only divide the test into subgroups. The script does not get them, so they
     /// cannot change its model.</summary>
     ImmutableArray<string> WithheldColumns { get; }
 
-    /// <summary>The metrics that the hospitals' program may report.</summary>
+    /// <summary>The metrics that the script may report.</summary>
     ImmutableArray<Metric> OwnMetrics { get; }
 
     /// <summary>The <see cref="OwnMetrics"/>, then the metrics of the target.</summary>

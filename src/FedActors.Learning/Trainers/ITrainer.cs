@@ -6,9 +6,9 @@ using FedActors.Tables.Patients;
 namespace FedActors.Learning.Trainers;
 
 /// <summary>
-/// Trains a model on one hospital's patients. The rest of the federation never reads their records. If training throws
-/// or returns numbers that are not finite, the hospital still sends an update, for example zeros. If training hangs,
-/// the hospital misses the round.
+/// Trains a model on one hospital's patients. The rest of the federation never reads their records. If a built-in model
+/// diverges, the hospital still sends an update, for example zeros. If a script or a network fails, or if training
+/// hangs, the hospital misses the round.
 /// </summary>
 public interface ITrainer : IAsyncDisposable
 {
@@ -56,6 +56,9 @@ public readonly record struct TrainingResult(long Patients, double Loss, bool Ha
 {
     /// <summary>A hospital without patients for the job sends zeros, with the smallest weight and no loss.</summary>
     public static TrainingResult WithoutPatients => new(0, double.PositiveInfinity);
+
+    /// <summary>Whether the job's script has lost its variables since its first round.</summary>
+    public bool WasRestarted { get; init; }
 
     /// <summary>The exception that ended training; null if there was none. Log only its type and where it was thrown.
     /// Its message may contain a patient's values.</summary>

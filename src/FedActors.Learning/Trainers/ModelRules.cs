@@ -3,6 +3,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
@@ -25,20 +26,9 @@ public static class ModelRules
         if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model)) is { } first)
             return [first];
         return CheckColumns(job.Model.Design)
-            .Concat(CheckProgram(job.Model))
+            .Concat(CheckScript(job.Model, job.Job.Terms))
             .Concat(CheckDeclaredMetrics(job))
             .Concat(CheckEvaluation(job));
-    }
-
-    /// <summary>A program's job must name a version. A hospital runs only approved versions anyway.
-    /// </summary>
-    public static IEnumerable<Fault> CheckVersion(ModelPlan model)
-    {
-        if (model is { IsProgram: true, Program: "" })
-            yield return SettingFault.Describe(JobFaults.JobNotForFederation, "model.sha256",
-                "The job does not say which version of the program the hospitals run.",
-                "Describe the program in job.data.trainer, as for a simulation. 'fedactors job submit' then adds the "
-                    + "SHA-256 of its files. Or copy the SHA-256 that the hospitals' nodes log at their start.");
     }
 
     /// <summary>The metrics that a job declares, and the Dice of a network's mask.</summary>
@@ -92,9 +82,8 @@ public static class ModelRules
         var tooLong = SettingFault.Describe(InputFaults.ValueOutOfRange, "model",
             $"An update of this model has more than {LongestUpdate:#,0} numbers.",
             "Use fewer inputs, or smaller hidden layers.");
-        var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.tensors",
-            "The list does not describe tensors.",
-            "Remove the key, and name the file with the start weights in start.");
+        var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.start",
+            "The job does not describe its tensors.", "Name the file with the start weights.");
         if (!model.IsBuiltIn && model.Tensors.IsEmpty)
             return noTensors;
         try
@@ -124,20 +113,25 @@ public static class ModelRules
         }
     }
 
-    private static IEnumerable<Fault> CheckProgram(ModelPlan model)
+    private static IEnumerable<Fault> CheckScript(ModelPlan model, JobTerms terms)
     {
-        if (model.IsProgram && model.Trainer.Length == 0)
-            yield return SettingFault.Describe(InputFaults.MissingKey, "model.trainer", "The key 'trainer' is missing.",
-                "Name the program that trains the model, as the hospitals' nodes do in node.hospital.trainers.");
+        var run = terms.FindFile(ScriptFiles.NameInJob(model.Run));
+        if (model.IsScript && (run is null || !ScriptFiles.IsSource(run.Name)))
+            yield return SettingFault.Describe(InputFaults.MissingKey, "model.run", "The job brings no script to run.",
+                "Name a Python file: run = train.py.");
+        if (!ScriptFiles.FitOnePage(ScriptFiles.List(terms)))
+            yield return SettingFault.Describe(InputFaults.ValueOutOfRange, "model.files",
+                "No officer could read so much text.", ScriptFiles.PageRule);
+        foreach (var file in ScriptFiles.List(terms).Where(file => ScriptFiles.IsCompiled(file.Name)))
+            yield return SettingFault.Describe(InputFaults.WrongType, "model.files",
+                $"No officer could read the module '{ScriptFiles.PathOf(file)}'.",
+                "Send its source as a .py file, or let the hospitals install it in their environment.");
         if (!HospitalId.IsPlain(model.Environment))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.environment", "The text is no plain name.",
                 "Write a name of the hospitals' node.hospital.environments.");
-        if (model.Program.Length > 0 && !Digest.TryParse(model.Program, out _))
-            yield return SettingFault.Describe(InputFaults.WrongType, "model.sha256", "The text is no SHA-256.",
-                "Write 64 hexadecimal digits, or let 'fedactors job submit' fill the key in.");
-        if (!ProgramSetting.AreValid(model.Settings))
+        if (!ScriptSetting.AreValid(model.Settings))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.settings",
-                "The program's settings are not a few numbers, booleans and short names.", "See docs/trainers.md.");
+                "The script's settings are not a few numbers, booleans and short names.", "See docs/trainers.md.");
 
         // The usual patterns need not match, because many networks have no running statistics.
         foreach (var text in model.Statistics.Except(ModelPlan.UsualStatistics))
@@ -153,9 +147,9 @@ public static class ModelRules
     {
         const string Key = "evaluation.metrics";
         var metrics = job.Evaluation.Metrics;
-        if (!metrics.SequenceEqual(ListOwnMetrics(job.Model, [])) && !job.Model.IsProgram)
+        if (!metrics.SequenceEqual(ListOwnMetrics(job.Model, [])) && !job.Model.IsScript)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, Key,
-                "Only the hospitals' own program computes metrics.", "Remove them, or set model.kind = external.");
+                "Only a script computes its own metrics.", "Remove them, or set model.kind = script.");
 
         var hasDuplicates = metrics.DistinctBy(metric => metric.Name).Count() < metrics.Length;
         if (metrics.Length > Metric.MostDeclared || hasDuplicates)

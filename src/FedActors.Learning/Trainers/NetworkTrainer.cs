@@ -4,6 +4,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
@@ -50,7 +51,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelFacts model, Hosp
         // A row whose loss is not finite takes its share out of the update's weight. So the result can tell of it.
         var usedRows = rows * used / plan.CountRows(rows);
         if (2 * usedRows < rows)
-            return new TrainingResult(0, double.PositiveInfinity, HasFailed: true);
+            throw new HospitalFailedException(Divergence.OfNetworks);
         var start = MemoryMarshal.Cast<byte, float>(task.Model.Span);
         TensorPrimitives.Subtract(weights, start, MemoryMarshal.Cast<byte, float>(update.Span));
         return new TrainingResult(usedRows, loss / used);

@@ -13,7 +13,7 @@ namespace FedActors.Learning.Trainers;
 [StatePart("prepared-inputs")]
 public sealed record PreparedInputs(long Patients, long Rows, bool HasSmallTest, bool HasSmallValidation)
 {
-    /// <summary>Null for a program.</summary>
+    /// <summary>Null for a script.</summary>
     public ModelDesign? Design { get; init; }
 
     /// <summary>A term or an outcome with a group that is too small for robust errors; null if there is none.</summary>

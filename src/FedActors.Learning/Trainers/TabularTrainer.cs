@@ -106,15 +106,8 @@ public sealed class TabularTrainer : ITrainer
             .Concat(new InputNotes(design, _records!.Usable(design)).ListUnknownWords())
             .Concat(ColumnChecks.ListSuspicions(design.Columns, design.Target, _records!));
 
-    /// <summary>The refusal of a job whose program this hospital does not have.</summary>
-    public static Fault NoProgram(string name) => new(AnalysisFaults.HospitalUnfit,
-        $"This hospital has no trainer '{name}'.", "job.model.trainer",
-        "Add it to node.hospital.trainers in the hospital's node file.");
-
     private Fault? Misfit(ModelPlan plan)
     {
-        if (plan.Kind == ModelKind.External)
-            return NoProgram(plan.Trainer);
         if (_records is null)
             return CheckPreparedTable(plan);
         if (_preparedFor?.IsSameAs(plan.Design) == true)

@@ -82,7 +82,7 @@ public sealed record TrainingJob(
     /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
     public bool IsExactFit => Training is Newton;
 
-    /// <summary>Whether the job trains by gradient steps, or by a program, and adds no noise. A few such steps can
+    /// <summary>Whether the job trains by gradient steps, or by a script, and adds no noise. A few such steps can
     /// carry every row, whatever the model's size and settings are.</summary>
     public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !IsExactFit;
 
@@ -90,14 +90,14 @@ public sealed record TrainingJob(
     public bool HasSmallRoundTest { get; init; }
 
     /// <summary>The share of the patients who are not held out that become validation patients. Only a job that uses
-    /// them has any: one that chooses its model, or one whose program gets a table to train on.</summary>
+    /// them has any: one that chooses its model, or one whose script gets a table to train on.</summary>
     public double ValidationShare
     {
         get
         {
             if (OnlyEvaluates || HasNoise)
                 return 0;
-            var isUsed = Evaluation.Selects || Model.IsProgram && Evaluation.HeldOut > 0;
+            var isUsed = Evaluation.Selects || Model.IsScript && Evaluation.HeldOut > 0;
             return Evaluation.Validation ?? (isUsed ? EvaluationPlan.UsualValidation : 0);
         }
     }
@@ -128,13 +128,13 @@ public sealed record TrainingJob(
         Specificity = Evaluation.Specificity,
     };
 
-    /// <summary>The columns and variables that the job reads. A program also gets all files.</summary>
+    /// <summary>The columns and variables that the job reads. A script also gets all files.</summary>
     public Disclosure Reached
     {
         get
         {
             var reached = ReachedColumns.Disclose(Job, Model.Design.ListColumns());
-            if (!Model.IsProgram)
+            if (!Model.IsScript)
                 return reached;
             var further = Job.Dictionary
                 .Where(one => one.Type == ColumnType.File || Model.Design.Listed.TakesAllColumns);
@@ -270,7 +270,7 @@ public sealed record TrainingJob(
         Noise = Noise is { } noise ? [noise] : [],
         RunsNetwork = Model.IsNetwork,
         CanHoldRows = TrainsWithoutNoise,
-        RunsProgram = Model.IsProgram,
+        RunsScript = Model.IsScript,
         HeldOut = Evaluation.HeldOut,
         Validation = ValidationShare,
     };
@@ -303,7 +303,7 @@ public sealed record TrainingJob(
     /// noise, the features must stay the same, because the signed job has planned its noise for them.</summary>
     public bool CanAdopt(ModelDesign earlier)
     {
-        if (!earlier.IsDecided || Model.IsProgram)
+        if (!earlier.IsDecided || Model.IsScript)
             return false;
         if (!IsDecided)
             return earlier.Completes(Model.Design);
@@ -326,8 +326,8 @@ public sealed record TrainingJob(
 
     private string DescribeWork()
     {
-        if (Model.IsProgram)
-            return "trains a model with your own program";
+        if (Model.IsScript)
+            return "trains a model with the researcher's script";
         return Model.IsNetwork ? "trains a PyTorch network" : $"fits a model ({EnumText.Of(Model.Kind)})";
     }
 

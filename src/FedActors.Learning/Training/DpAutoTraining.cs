@@ -3,7 +3,6 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.TuningFree;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Learning.Training;
 

@@ -1,7 +1,7 @@
 //  One hospital's round, from the model to the encoded update
 //      train -> clip and add noise -> encode. The ledger is charged before, and the update is masked afterwards.
-//  Failures: a trainer may throw or return nonsense. The hospital then sends zeros with its usual weight, and adds one
-//            to a masked count of failures. An error would tell the hub something about patients.
+//  Failures: a built-in model may diverge. The hospital then sends zeros with its usual weight, and adds one to a
+//            masked count of failures. If a script or a network fails, the hospital leaves the round.
 //            With noise for patients, a failure costs only its patient. Any other failure throws, and nothing is sent.
 //  Noise:    PrivateTraining.cs. Running statistics, the loss and the tensors beyond the range stay at the hospital.
 
@@ -13,6 +13,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Learning.Training;
 
@@ -52,6 +53,7 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         var details = new UpdateDetails(Code.LimitWeight(result.Patients))
         {
             HasFailed = result.HasFailed,
+            Counts = Job.Model.IsScript ? [result.WasRestarted ? 1 : 0] : [],
             Loss = double.IsFinite(result.Loss) ? result.Loss : null,
         };
         new UpdateEncoder(Layout, Code, Model).Encode(Element, update.Bytes.Span, details, encoded.Span);
@@ -106,11 +108,13 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
             throw;
         }
         // The values of a patient may have caused any exception.
-        catch (Exception e)
+        catch (Exception e) when (Job.Model.IsBuiltIn)
         {
             failure = failure with { Cause = e };
         }
 
+        if (!Job.Model.IsBuiltIn)
+            throw new HospitalFailedException(Divergence.OfNetworks);
         update.Span.Clear();
         return failure;
     }

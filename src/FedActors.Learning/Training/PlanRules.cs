@@ -42,9 +42,9 @@ public static class PlanRules
         if (job.IsExactFit && job.SecureAggregation.RingBits == 32)
             yield return Conflict("secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
                 "Set ring-bits = 64, or remove the key.");
-        if (job.Model.IsProgram && job.Training is FedProx)
-            yield return Conflict(Key, "fedprox changes the steps of the training. A program takes its steps itself.",
-                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
+        if (job.Model.IsScript && job.Training is FedProx)
+            yield return Conflict(Key, "fedprox changes the steps of the training. A script takes its steps itself.",
+                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the script.");
         if (job.Training is DpAuto or DpSgd && !job.HasNoise)
             yield return Conflict(Key, $"{job.Training.Name} adds noise for patients, which this job does not ask for.",
                 "Set privacy.mode = patient-distributed with an epsilon, or remove training.algorithm.");
@@ -87,7 +87,7 @@ public static class PlanRules
                 "Set it to 1, or set evaluation.keep = last and patience = off.");
         if (job.ListMetrics().IsEmpty)
             yield return Conflict("evaluation.metrics", $"{Purpose} needs a metric.",
-                "Declare a metric that the program sends, or name a target.");
+                "Declare a metric that the script sends, or name a target.");
     }
 
     // Settings for which there is no proof of privacy.
@@ -112,7 +112,7 @@ public static class PlanRules
     private static IEnumerable<Fault> CheckClipping(TrainingJob job)
     {
         var model = job.Model;
-        if (model.IsProgram)
+        if (model.IsScript)
             yield return RefuseMode("Nothing bounds what one patient adds to the update of a script.",
                 "Train the model as a PyTorch network (docs/networks.md), or set mode = off.");
         if (!ModelTraits.Of(model.Kind).IsAdditive)

@@ -31,13 +31,13 @@ public sealed class PrepareInputs(TrainingJob job)
         var cohort = new CountCohort(job.Job, SelectRows(formula), ListChecked(), job.IsExactFit)
         {
             ImputesValues = Asked.FillsMissing,
-            FurtherColumns = job.Model.IsProgram ? Asked.Target.Columns : [.. Asked.ListColumns()],
+            FurtherColumns = job.Model.IsScript ? Asked.Target.Columns : [.. Asked.ListColumns()],
         };
         var scaling = new ScaleFeatures(job, cohort, formula);
         return new CountedJob(cohort, checksData ? [new CheckHospitals(job.Job, cohort), scaling] : [scaling]);
     });
 
-    // A program has no terms, and a network can lose none. Those of an earlier model include its markers.
+    // A script has no terms, and a network can lose none. Those of an earlier model include its markers.
     private Formula? BindTerms()
     {
         var dictionary = job.Job.Columns;
@@ -61,8 +61,8 @@ public sealed class PrepareInputs(TrainingJob job)
             var outcome = new Variable(Expression.Read(dictionary.Find(name)!));
             selection.Count(new Grouping("target", outcome) { Role = GroupRole.Outcome });
         }
-        // A hospital's own program may understand any value.
-        if (!job.Model.IsProgram && !target.Columns.IsEmpty)
+        // A script may understand any value.
+        if (!job.Model.IsScript && !target.Columns.IsEmpty)
         {
             var fault = InputValues.DescribeUnlearnable(target.Kind!.Value, target.Name, "");
             selection.Refuse(target.TestLearnable().Test(holds => holds == 0), "target", fault.What, fault.Fix);
@@ -79,7 +79,7 @@ public sealed class PrepareInputs(TrainingJob job)
     // The warnings about a model's data name its columns in the order of a regression: filter, outcome, inputs.
     private ImmutableArray<string> ListChecked()
     {
-        if (job.Model.IsProgram)
+        if (job.Model.IsScript)
             return job.Reached.Columns;
         string?[] outcome = [Asked.Target.Start, Asked.Target.Time, Asked.Target.Name];
         var names = outcome.OfType<string>().Where(name => name.Length > 0).Concat(Asked.ListColumns());

@@ -12,7 +12,7 @@ using FedActors.Tables.Questions;
 namespace FedActors.Learning.Training;
 
 /// <summary>One sum gives the centres, scales and fills of a design matrix. A decided job needs none.</summary>
-/// <param name="formula">Without its small groups. Null for a program or a network.</param>
+/// <param name="formula">Without its small groups. Null for a script or a network.</param>
 internal sealed class ScaleFeatures(TrainingJob job, CountCohort cohort, Formula? formula) : IAnalysis
 {
     private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _questions = [];

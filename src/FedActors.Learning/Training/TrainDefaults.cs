@@ -13,7 +13,7 @@ internal static class TrainDefaults
     /// <inheritdoc cref="AnalysisKind.AddDefaults"/>
     public static JobContext Add(TrainSettings settings, JobContext job, Func<string, bool> isGiven)
     {
-        if (settings.Model.Kind is ModelKind.External or ModelKind.Torch)
+        if (settings.Model.Kind is ModelKind.Script or ModelKind.Torch)
             job = job.AllowLongRounds(isGiven);
         if (job.Privacy is { HasNoise: true, NoiseMultiplier: null } && !isGiven("privacy.evaluation-share"))
             job = job.With(job.Privacy with { EvaluationShare = 1 });
@@ -64,9 +64,9 @@ internal static class TrainDefaults
 
     private static IEnumerable<IdleSetting> ListForTrainer(ModelSettings model)
     {
-        if (model.Kind != ModelKind.External)
-            return IdleSetting.List("FedActors trains this model itself", "set model.kind = external", "data.trainer");
-        return IdleSetting.List("the hospitals' program chooses its own steps",
+        if (model.Kind != ModelKind.Script)
+            return [];
+        return IdleSetting.List("the script chooses its own steps",
             "move it into model.settings, which the script reads as task.settings",
             "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
     }
@@ -87,7 +87,7 @@ internal static class TrainDefaults
         const string Key = "evaluation.validation";
         if (privacy.HasNoise)
             yield return new(Key, "a job with noise for patients has no validation patients", "set privacy.mode = off");
-        else if (settings.Model.Kind != ModelKind.External && !settings.Evaluation.Selects)
+        else if (settings.Model.Kind != ModelKind.Script && !settings.Evaluation.Selects)
             yield return new(Key, "nothing in this job uses validation patients", "set evaluation.keep = best");
     }
 

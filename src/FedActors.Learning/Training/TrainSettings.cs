@@ -53,9 +53,9 @@ public sealed record TrainSettings : IListsColumns
         if (!Inputs.IsEmpty || !Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
                 "The job has a formula, and also inputs or a target.", "Remove the formula, or the other keys.");
-        if (Model.Kind is ModelKind.External or ModelKind.Torch)
+        if (Model.Kind is ModelKind.Script or ModelKind.Torch)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
-                "A network or a program gets columns, and no formula.", "Write inputs and target instead.");
+                "A network or a script gets columns, and no formula.", "Write inputs and target instead.");
         var listed = (this with { Formula = null, Target = ListedColumns.ReadTarget(Formula) }).ListColumns();
         return listed with { Formula = Formula };
     }
@@ -71,7 +71,7 @@ public sealed record TrainSettings : IListsColumns
     // Null if the model has a choice. The dictionary then decides.
     private OutcomeKind? FindUsualOutcome()
     {
-        if (Model.Kind == ModelKind.External && Target.IsEmpty)
+        if (Model.Kind == ModelKind.Script && Target.IsEmpty)
             return OutcomeKind.Nothing;
         if (Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "target", "The key 'target' is missing.",

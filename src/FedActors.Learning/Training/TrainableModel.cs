@@ -38,9 +38,12 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>Whether a hospital's update counts with its patients, up to the job's weight cap.</summary>
     public bool HasWeightCap => !plan.IsExactFit && !plan.IsDpAuto;
 
-    /// <summary>Whether patients who do not train can change the weights: they choose the round, or a program may
+    /// <summary>Whether patients who do not train can change the weights: they choose the round, or a script may
     /// use them.</summary>
-    public bool NeedsOtherPatients => plan.Model.IsProgram || plan.Evaluation.Selects;
+    public bool NeedsOtherPatients => plan.Model.IsScript || plan.Evaluation.Selects;
+
+    /// <summary>The last round of training, or the second one if the training may stop early.</summary>
+    public int LateRound => plan.Evaluation.Patience > 0 ? Math.Min(2, plan.Rounds) : plan.Rounds;
 
     /// <summary>The times at which a Cox model predicts risks.</summary>
     public ImmutableArray<double> Times => plan.Times;

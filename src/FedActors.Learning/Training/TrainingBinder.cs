@@ -32,7 +32,7 @@ internal static class TrainingBinder
             BaselineHazard.CheckTimes(job.Times, Expression.Read(dictionary.Find(declared.Target.Time)!), dictionary);
         job = job with { Model = job.Model with { Encoders = ListEncoders(job) } };
 
-        if (job.HasNoise && !job.Model.IsProgram)
+        if (job.HasNoise && !job.Model.IsScript)
             job = AddConstants(job);
         job = Inherit(job);
         if (job.IsDecided)
@@ -70,7 +70,7 @@ internal static class TrainingBinder
     private static ModelDesign Declare(ModelPlan model, DataDictionary dictionary)
     {
         var listed = model.Design.Listed;
-        var target = model.IsProgram
+        var target = model.IsScript
             ? DeclaredTarget.BindProgram(listed.Target, dictionary)
             : DeclaredTarget.Bind(listed.Target, dictionary);
         if (listed.TakesAllColumns && dictionary.AddSources(target.Columns).Except(target.Columns).Any())
@@ -79,8 +79,8 @@ internal static class TrainingBinder
         var design = model.Design with { Target = target };
         if (model.IsNetwork)
             return NetworkTerms.Declare(design, dictionary);
-        // A program prepares its inputs itself.
-        if (model.IsProgram)
+        // A script prepares its inputs itself.
+        if (model.IsScript)
         {
             var columns = listed.DeclareNamed(dictionary)
                 .Select(column => new DeclaredColumn(column.Name, column.Type) { Unit = column.Unit });

@@ -1,12 +1,11 @@
 //  Warnings about a training
 //      They follow from the records of the committed rounds. With noise, the records have no loss and no count.
-//  FA-4004:  the program of a hospital failed.
 //  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5 % above the first loss, or
 //            more than half of the gain is lost.
-//  FA-4031:  a hospital's update was longer than the range: in any round of a program, else in more than half of them.
+//  FA-4031:  a hospital's update was longer than the range: in any round of a script, else in more than half of them.
 //  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
 //  FA-4035:  a running statistic was beyond its range.
-//  FA-4036:  the updates of a network or a program were rounded to steps above 1e-6.
+//  FA-4036:  the updates of a network or a script were rounded to steps above 1e-6.
 
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
@@ -38,7 +37,7 @@ public static class TrainingCheck
             return [];
         var course = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
         // If a model of FedActors diverges, a larger range would make it worse.
-        var shortened = course is null || job.Model.IsProgram ? CheckShortened(job, rounds) : null;
+        var shortened = course is null || job.Model.IsScript ? CheckShortened(job, rounds) : null;
         var uncounted = CheckCap(job, rounds) ?? CheckSkippedRows(job, rounds);
         Fault?[] warnings = [course, shortened, CheckStatistics(job, rounds), uncounted, CheckRounding(job, rounds)];
         return warnings.OfType<Fault>();
@@ -58,20 +57,8 @@ public static class TrainingCheck
         var failures = rounds.Sum(round => round.Failed);
         if (failures == 0)
             return null;
-        if (job.Model.IsNetwork)
-            return Divergence.OfNetworks with
-            {
-                What = $"{failures:#,0} times, a hospital gave no update: most losses were not finite, or "
-                    + "its runner failed.",
-            };
-        if (job.Model.Kind != ModelKind.External)
-            return DescribeRunaway(
-                job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
-        return Divergence.OfPrograms with
-        {
-            What = $"In {rounds.Count(round => round.Failed > 0):#,0} of {rounds.Count:#,0} rounds, the training "
-                + "program failed at a hospital. A hospital without a result sends an update of zeros.",
-        };
+        return DescribeRunaway(
+            job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
     }
 
     private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
@@ -84,7 +71,7 @@ public static class TrainingCheck
         var first = losses[0];
         var lowest = losses.Min();
         var last = Median(losses[^Math.Min(LastRounds, losses.Length / 2)..]);
-        // The loss of a program can be negative.
+        // The loss of a script can be negative.
         var hasRisen = last > first + 0.05 * Math.Abs(first);
         var isGainLost = lowest < first - 0.1 * Math.Abs(first) && last > (first + lowest) / 2;
         if (!hasRisen && !isGainLost)
@@ -101,10 +88,10 @@ public static class TrainingCheck
         var what = $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
             + "job.secure-aggregation.range and was shortened. "
             + $"Beyond the range: {NameTensors(job, rounds, areStatistics: false)}.";
-        if (job.Model.IsProgram)
+        if (job.Model.IsScript)
             return new Fault(TrainingFaults.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
-                    + "the program's inputs, or raise job.secure-aggregation.range.");
+                    + "the script's inputs, or raise job.secure-aggregation.range.");
         if (rounds.Count < FewestRounds || shortened <= rounds.Count / 2)
             return null;
         return new Fault(TrainingFaults.UpdatesShortened, what, "job.training",
@@ -150,7 +137,7 @@ public static class TrainingCheck
             "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
     }
 
-    // The scale suits the job's rows. A program may name far fewer patients as its weight.
+    // The scale suits the job's rows. A script may name far fewer patients as its weight.
     private static Fault? CheckRounding(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
         if (job.Model.IsBuiltIn)
@@ -182,8 +169,8 @@ public static class TrainingCheck
         return string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? " and others" : "");
     }
 
-    private static Fault DescribeRunaway(TrainingJob job, string what) => job.Model.IsProgram
-        ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.trainer", Divergence.ChecksOfPrograms)
+    private static Fault DescribeRunaway(TrainingJob job, string what) => job.Model.IsScript
+        ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", Divergence.ChecksOfScripts)
         : new Fault(TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
 
     private static double Median(double[] values)

@@ -27,12 +27,13 @@ public static class TrainingCode
         var ringBits = ChooseRingBits(job, hospitals);
         var usualWeight = ringBits == 32 ? FindUsualWeight(job, hospitals) : null;
         var values = job.Noise?.Dimension ?? layout.Length;
-        var code = new FixedPointCode(ringBits, hospitals, rules.WeightCap, rules.Range, values, counts: 0,
+        var counts = job.Model.IsScript && !job.HasNoise ? 1 : 0;               // see ScriptRounds
+        var code = new FixedPointCode(ringBits, hospitals, rules.WeightCap, rules.Range, values, counts,
             RingSpec.MostFractionBits, usualWeight);
         return job.HasNoise ? code : code with { Statistics = layout.Statistics, Tensors = layout.Tensors.Length };
     }
 
-    /// <summary>The bits of the ring. If a program's job leaves them open, its ring has 32 bits if these are fine
+    /// <summary>The bits of the ring. If a script's job leaves them open, its ring has 32 bits if these are fine
     /// enough for an update of 1e-6. The hub sees the bits, so the number of patients or rows must not decide them.
     /// </summary>
     /// <param name="hospitals">Those invited to a round.</param>
@@ -75,7 +76,7 @@ public static class TrainingCode
         }
     }
 
-    // The weight of an average hospital, for the small steps of programs. Null if the job does not tell, and for the
+    // The weight of an average hospital, for the small steps of scripts. Null if the job does not tell, and for the
     // models of tables: their steps are long, so they keep the whole range at any weight.
     private static int? FindUsualWeight(TrainingJob job, int hospitals)
     {

@@ -7,8 +7,8 @@ public static class TrainingFaults
 {
     /// <summary>The job finished, but its training loss rose or training diverged at a hospital. The model is probably
     /// not useful. The console, the report, <c>job show</c> and <c>rounds explain</c> show this warning. In jobs with
-    /// noise, hospitals do not report their loss, so this warning does not appear. For a program of the hospitals, the
-    /// warning only says that the program's own loss rose. Then check the program.</summary>
+    /// noise, hospitals do not report their loss, so this warning does not appear. For a script, the
+    /// warning only says that the script's own loss rose. Then check the script.</summary>
     /// <remedy>Check that all inputs are scaled. In a federation, ask each hospital to look for "should check its data"
     /// in its log: a unit may differ. Then look for placeholder values such as 999999. Lower the learning rate only if
     /// both are correct: otherwise the warning disappears, but the model stays bad. Do not raise
@@ -17,10 +17,10 @@ public static class TrainingFaults
 
     /// <summary>In more than half of the rounds, a hospital's update was longer than
     /// <c>job.secure-aggregation.range</c>, and the hospital shortened it. The training loss did not rise. For a
-    /// program of the hospitals, one such round is enough. The warning names the tensors. In a job with noise, only the
+    /// script, one such round is enough. The warning names the tensors. In a job with noise, only the
     /// hospital's own log has it.</summary>
     /// <remedy>First check the inputs, placeholder values and learning rate as for FA-4030. Raise
-    /// <c>job.secure-aggregation.range</c> only if all three are correct. If a program measures the tensor instead of
+    /// <c>job.secure-aggregation.range</c> only if all three are correct. If a script measures the tensor instead of
     /// training it, add its name to <c>job.model.statistics</c>. A hospital with far more patients than the others has
     /// a [smaller range](trainers.md#numbers).</remedy>
     public static readonly FaultNumber UpdatesShortened = new(4031, ExitCode.Done);
@@ -36,15 +36,29 @@ public static class TrainingFaults
 
     /// <summary>A warning in a result. A running statistic, such as a variance of BatchNorm, was beyond 1e9 at a
     /// hospital. The hospital sent 1e9 instead, so the model's predictions can be wrong.</summary>
-    /// <remedy>Scale the network's inputs in the program, for example to a deviation of 1.</remedy>
+    /// <remedy>Scale the network's inputs in the script, for example to a deviation of 1.</remedy>
     public static readonly FaultNumber StatisticsBeyondRange = new(4035, ExitCode.Done);
 
-    /// <summary>A warning in a result. The sums of a program rounded the updates to steps above 1e-6. Smaller changes
-    /// were lost. Either the job sets <c>ring-bits = 32</c> for many hospitals, or the programs name far fewer
+    /// <summary>A warning in a result. The sums of a script rounded the updates to steps above 1e-6. Smaller changes
+    /// were lost. Either the job sets <c>ring-bits = 32</c> for many hospitals, or the scripts name far fewer
     /// <c>patients</c> than they have rows.</summary>
     /// <remedy>Nothing, if the training takes longer steps. Else set <c>job.secure-aggregation.ring-bits = 64</c>. This
     /// doubles the traffic.</remedy>
     public static readonly FaultNumber UpdatesRounded = new(4036, ExitCode.Done);
+
+    /// <summary>A warning in a result. A node restarts a script after a crash, to make room for another job, and after
+    /// each task on a GPU. The script then loses its variables. On real nodes, the warning says that this has happened.
+    /// In a simulation, it says that a new process gives another update for the same round, and names the cause.
+    /// </summary>
+    /// <remedy>Create optimizer, scheduler and random generators inside the loop, from <c>task.round</c> and
+    /// <c>task.seed</c>. Or save their state in <c>task.folder</c>. Then simulate the job again.</remedy>
+    public static readonly FaultNumber ScriptRemembers = new(4037, ExitCode.Done);
+
+    /// <summary>A warning in a result. In some rounds, the scripts of all hospitals sent back the weights that they had
+    /// received, or changed them by less than the rounding of the sum.</summary>
+    /// <remedy>Check that the script calls its optimizer, that its learning rate is above 0, and that it sends the
+    /// weights of the model that it has trained.</remedy>
+    public static readonly FaultNumber NoWeightChanged = new(4038, ExitCode.Done);
 
     /// <summary>The job asks for differential privacy, but FedActors cannot limit what one patient adds with this model
     /// or algorithm. The job is refused.</summary>

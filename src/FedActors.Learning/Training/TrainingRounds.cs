@@ -42,11 +42,8 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     /// <summary>Only the training, for a job that leaves nothing open.</summary>
     public static IAnalysis Alone(TrainingJob job) => new TrainingRounds(job, _ => job);
 
-    public IEnumerable<Fault> FindFaults(int hospitals)
-    {
-        Fault[] ofRing = TrainingCode.CheckRoom(job, Math.Max(1, hospitals)) is { } noRoom ? [noRoom] : [];
-        return ModelRules.CheckVersion(job.Model).Concat(ofRing);
-    }
+    public IEnumerable<Fault> FindFaults(int hospitals) =>
+        TrainingCode.CheckRoom(job, Math.Max(1, hospitals)) is { } noRoom ? [noRoom] : [];
 
     public State Start(State before)
     {
@@ -78,6 +75,11 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         var decided = jobIn(state);
         if (IsTestDue(state))
             return ReadTest(decided, state, sum);
+        if (job.Model.IsScript)
+        {
+            var before = state.Find<ScriptRounds>() ?? ScriptRounds.None;
+            state = state.With(before.Add(CountTrained(state) + 1, sum.Decoded));
+        }
         var next = Advance(decided, state.Weights.As(decided.Model.Layout), sum.Decoded);
         return state with { Weights = next, Loss = ReadLoss(state, sum) };
     }
@@ -87,6 +89,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         if (state.Find<TestsSoFar>() is { Failed: > 0 } tests)
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
                 + $"training have no metrics: a hospital could not apply the model. {EvaluateModel.FailureCause}");
+        result = state.Find<ScriptRounds>()?.AddWarnings(result) ?? result;
         result = WarnOfSelection(state, result).WithWeights(jobIn(state), state.Weights);
         return state.Find<ModelSelection>() is { KeepsBest: true } best ? result.WithKeptRound(best.Round) : result;
     }
@@ -225,20 +228,14 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)
-            throw new FaultException(decided.Model.Kind switch
-            {
-                ModelKind.External => Divergence.OfPrograms,
-                ModelKind.Torch => Divergence.OfNetworks,
-                _ => Divergence.Fault("Training diverged at all hospitals."),
-            });
+            throw new FaultException(Divergence.Fault("Training diverged at all hospitals."));
         try
         {
             return NextGlobalModel.For(decided).Advance(model, sum);
         }
-        catch (FaultException e) when (decided.Model.IsProgram)
+        catch (FaultException e) when (decided.Model.IsScript)
         {
-            throw new FaultException(
-                e.Faults[0] with { Where = "job.model.trainer", Fix = Divergence.ChecksOfPrograms });
+            throw new FaultException(e.Faults[0] with { Where = "job.model.run", Fix = Divergence.ChecksOfScripts });
         }
     }
 

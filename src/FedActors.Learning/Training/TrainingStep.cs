@@ -37,7 +37,7 @@ public sealed record TrainingStep : Step
     public override Fault? FindFault()
     {
         // The penalty of a step divides by this number.
-        if (Job.Patients == 0 && !Job.Model.IsProgram)
+        if (Job.Patients == 0 && !Job.Model.IsScript)
             return new Fault(JobFaults.JobNotForFederation, "The job has no number of patients.", "job.patients",
                 "Give job.patients, or let each hospital's policy give nominal-patients.");
         if (!Weights.IsBounded)

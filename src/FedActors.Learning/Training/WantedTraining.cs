@@ -44,11 +44,11 @@ public sealed class WantedTraining(JobContext job)
         if (!earlier.Model.HasEncodersOf(model))
             throw Refuse("The model to start from was trained on the numbers of another encoder.",
                 "Encode the images as its model.json says under encoders, and declare that encoder.");
-        if (!model.IsProgram && !bound.CanAdopt(earlier.Design))
+        if (!model.IsScript && !bound.CanAdopt(earlier.Design))
             throw Refuse("The model to start from has other inputs, or other levels of them.",
                 "Give both jobs the same inputs or formula, and the same dictionary. With noise, the model needs all "
                     + "declared levels, and marks the missing values of the columns that declare a code for them.");
-        var inherited = model.IsProgram ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
+        var inherited = model.IsScript ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
         return new JobStart(weights.Hash, Inheritance.Write(inherited, result)!, NominalPatients: 0);
     }
 

@@ -6,7 +6,6 @@ using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Formulas;

@@ -28,8 +28,8 @@ internal sealed class NoisyValidation : IAnalysis
     {
         if (settings.Thresholds is not null)
             throw NoiseFaults.RefuseUnproven("thresholds", "the net benefit", "Remove the key.");
-        if (validated.Finished is { Model.IsProgram: true })
-            throw NoiseFaults.RefuseUnproven("model.from", "the validation of a program",
+        if (validated.Finished is { Model.IsScript: true })
+            throw NoiseFaults.RefuseUnproven("model.from", "the validation of a script",
                 "Train the model as a PyTorch network: docs/networks.md.");
         if (validated.Outcome is OutcomeKind.Survival or OutcomeKind.Labels)
             throw NoiseFaults.RefuseUnproven("model.from", "a test of this kind of target",

@@ -29,13 +29,12 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
     {
         var idle = base.ListIdleSettings(settings, job);
         var model = settings.Model.Description is { } description ? ModelJson.Parse(description) : null;
-        if (model is not { IsNetwork: true })
-            idle = idle.Append(new("model.environment", "the model is no network", "name a network in model.from"));
-        if (model is { IsProgram: true })
+        if (model is not { IsBuiltIn: false })
+            idle = idle.Append(new("model.environment", "no Python applies the model", "name a network in model.from"));
+        if (model is { IsScript: true })
             return idle;
         string[] keys = model?.Network?.Mask is null ? ["evaluation.minimum-patients"] : [];
-        return idle.Concat(IdleSetting.List("no program of the hospitals tests the model",
-            "name a program's model in model.from", ["model.sha256", "model.settings", .. keys]));
+        return idle.Concat(IdleSetting.List("no script tests the model", "name a script's model in model.from", keys));
     }
 
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) => job.HasNoise

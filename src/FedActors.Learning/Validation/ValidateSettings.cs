@@ -66,24 +66,24 @@ public sealed record FinishedModelSettings : IFinishedSection
     [Caption(CaptionAttribute.Elsewhere)]
     public string? Description { get; init; }
 
-    [Setting("For the model of a program: SHA-256 of the program's files. 'fedactors job submit' fills it in from "
-        + "job.data.trainer.", Example = "\"...\"")]
-    [Caption("SHA-256 of the program")]
-    public string Sha256 { get; init; } = "";
+    /// <inheritdoc cref="ModelPlan.Run"/>
+    [Caption("The script starts with")]
+    public string Run { get; init; } = "";
 
-    [Setting("For a PyTorch network: the name of the hospitals' Python environment. Left out: default.",
+    [Setting("For a network or a script: the name of the hospitals' Python environment. Left out: default.",
         Example = "gpu")]
     [Caption("Python environment")]
     public string? Environment { get; init; }
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
-    [Caption("Settings for the program")]
+    [Caption("Settings for the script")]
     public ImmutableArray<string> Settings { get; init; } = [];
 
     /// <inheritdoc/>
     public ModelFacts? ReadModel() => Description is null ? null : ModelJson.Parse(Description).ToFacts();
 
-    public IProgramSection WithSettings(ImmutableArray<string> settings) => this with { Settings = settings };
+    public IScriptSection WithScript(TrainingScript script) =>
+        this with { Run = script.Run, Settings = script.Settings };
 }
 
 /// <summary>The section <c>evaluation</c> of a validation.</summary>
@@ -98,12 +98,12 @@ public sealed record ValidationGoal
     [Caption("Specificity at which the sensitivity is given")]
     public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
 
-    [Setting("Minimum number of patients for showing a metric of a program.", Minimum = 1, Maximum = 1_000_000)]
+    [Setting("Minimum number of patients for showing a metric of a script.", Minimum = 1, Maximum = 1_000_000)]
     [Caption("Fewest patients for a metric")]
     public int MinimumPatients { get; init; } = EvaluationPlan.UsualMinimumPatients;
 
-    [Setting("Metrics that the hospitals' own program computes, as in the job that trained the model.",
+    [Setting("Metrics that the script computes, as in the job that trained the model.",
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
-    [Caption("Metrics of the program")]
+    [Caption("Metrics of the script")]
     public ImmutableArray<Metric> Metrics { get; init; } = [];
 }

@@ -22,7 +22,7 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Validation;
 
-/// <summary>The model of a finished training. FedActors applies it, or the hospital's own program does.</summary>
+/// <summary>The model of a finished training. FedActors applies it, or the script does.</summary>
 internal sealed class ValidatedModel : IValidated, IHeir
 {
     private const string Key = "model.from";
@@ -52,7 +52,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             throw SettingFault.Forbid("target", $"the model predicts '{predicted}'");
         if (_job.ListMetrics().IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
-                "Declare the metrics that its program sends, as in the job that trained it.");
+                "Declare the metrics that its script sends, as in the job that trained it.");
 
         foreach (var input in _design.Columns)
             RequireSameMeaning(input);
@@ -86,8 +86,6 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     private TargetPlan Target => _design.Target;
 
-    public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
-
     // The signed job describes the model without its numbers. A planned job also leaves open what sums decide.
     public string? Inherit(JobResult earlier)
     {
@@ -95,9 +93,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             return null;
         var trained = ModelJson.Read(description);
         var design = trained.Design;
-        var hasDesign = design.Completes(_described.Design);
-        var isSame = hasDesign && trained.Trainer == _described.Trainer
-            && trained.HasWeightsOf(_described.With(design));
+        var isSame = design.Completes(_described.Design) && trained.HasWeightsOf(_described.With(design));
         return isSame ? Inheritance.Write(description.ToJsonString(), earlier) : null;
     }
 
@@ -132,7 +128,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     public JobResult Finish(State state, JobResult result)
     {
         var matrix = _design.Matrix;
-        foreach (var input in _design.FillsMissing && !_job.Model.IsProgram ? matrix.Asked.Variables : [])
+        foreach (var input in _design.FillsMissing && !_job.Model.IsScript ? matrix.Asked.Variables : [])
         {
             var own = input.Value.Column!;
             if (!(_dictionary.Find(own.Name) ?? own).Values.Except(_design.ListValues(own)).Any())
@@ -142,7 +138,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
                 $"The model does not know all values of '{own.Name}'. The others count as {substitute}.", own.Name);
         }
         result = result.WithTestedModel(_job.Identify(_job.ReadParameters(state.Weights).Hash));
-        return result.Explain($"We tested a finished model ({NameKind()}, {_identity}) without "
+        return result.Explain($"We tested a finished model ({EnumText.Of(_job.Model.Kind)}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
             + "the figures are too good.");
     }
@@ -152,7 +148,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     {
         // Until a hospital has added the earlier job's model, a stand-in reaches the same columns.
         if (job is { Terms.StartFrom: not null, Start.Inherited: "" })
-            model = model.IsProgram ? model : model.With(model.Design.WithoutScaling());
+            model = model.IsScript ? model : model.With(model.Design.WithoutScaling());
         if (!model.IsDecided)
             throw RefuseDamage();
         var test = settings.Evaluation;
@@ -176,7 +172,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             ReadingBudget.ReserveLists(JsonElement.Parse(description));
             return ModelJson.Parse(description) with
             {
-                Program = settings.Sha256,
+                Run = settings.Run,
                 Settings = settings.Settings,
                 Environment = settings.Environment ?? ModelSettings.DefaultEnvironment,
             };
@@ -189,9 +185,6 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     private static FaultException RefuseDamage() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, Key,
         "The description of the model is damaged.", "Name the folder of a result.");
-
-    private string NameKind() =>
-        _job.Model.Kind == ModelKind.External ? $"program '{_job.Model.Trainer}'" : EnumText.Of(_job.Model.Kind);
 
     private void AddTarget(Selection selection)
     {
@@ -219,7 +212,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     // The model finds the values of a category by their names, so their order does not matter.
     private void RequireSameMeaning(DeclaredColumn input)
     {
-        if (_job.Model.Kind == ModelKind.External)
+        if (_job.Model.Kind == ModelKind.Script)
         {
             RequireSameUnit(input.Name, input.Unit);
             return;

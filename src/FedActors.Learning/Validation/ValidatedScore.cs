@@ -49,7 +49,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
             throw SettingFault.Refuse(
                 InputFaults.MissingKey, "target", "The key 'target' is missing.", "See docs/analyses.md.");
         if (!settings.Evaluation.Metrics.IsEmpty)
-            throw SettingFault.Forbid("evaluation.metrics", "only the hospitals' own program computes metrics");
+            throw SettingFault.Forbid("evaluation.metrics", "only the script computes metrics");
 
         var dictionary = job.Columns;
         RequireSameMeaning(settings.PredictionColumns, dictionary);

@@ -69,7 +69,7 @@ internal sealed class ValidationJob
             };
         }
 
-        if (_validated.Finished is { Model.IsNetwork: true })
+        if (_validated.Finished is { Model.IsBuiltIn: false })
             yield return new Publication(new Disclosure(MostRounds: 0),
                 (state, result) => FinalPredictions.WarnOfUntested(result, state, cohort.Read(state).Used));
         if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
@@ -88,12 +88,12 @@ internal sealed class ValidationJob
         new(_validated.Subgroups.Limits, (_, result) => _validated.Subgroups.AddLabels(result));
 
     private static string? FindObstacle(State state, EvaluationSums? sums) =>
-        EvaluatePredictions.DescribeFailures(sums?.Failures, "Its predictions are not finite, or a program failed.");
+        EvaluatePredictions.DescribeFailures(sums?.Failures, "Its predictions are not finite.");
 
     private EvaluatedModel CreateModel(State state)
     {
         var predict = _validated.CreatePredictor(state, _selection);
-        // A program without a target has only its own metrics.
+        // A script without a target has only its own metrics.
         if (state.Find<OutcomeRanges>() is not { } ranges)
             return new EvaluatedModel(predict, _validated.Goal);
         var goal = _validated.Goal with

@@ -22,12 +22,11 @@ public static class NodeFile
     public static NodePlan Read(string path, IEnumerable<string>? overrides = null, Action<LogFormat>? logsAs = null) =>
         Read(path, [.. overrides ?? []], logsAs, excused: []);
 
-    /// <summary>Reads where a node keeps its files. Its datasets and training programs may be faulty or missing, as
+    /// <summary>Reads where a node keeps its files. Its datasets and environments may be faulty or missing, as
     /// after the loss of a disk. Do not use them.</summary>
     /// <exception cref="FaultException">The file has other faults.</exception>
     public static NodePlan ReadPlaces(string path) =>
-        Read(path, overrides: [], logsAs: null,
-            excused: ["node.hospital.datasets", "node.hospital.trainers", "node.hospital.environments"]);
+        Read(path, overrides: [], logsAs: null, excused: ["node.hospital.datasets", "node.hospital.environments"]);
 
     private static NodePlan Read(string path, string[] overrides, Action<LogFormat>? logsAs, string[] excused)
     {

@@ -35,6 +35,5 @@ public static class StartedSettings
     }
 
     private static bool IsFollowed(string key) =>
-        Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal))
-        || key.Split('.') is ["node", "hospital", "trainers", _, "sha256"];
+        Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal));
 }

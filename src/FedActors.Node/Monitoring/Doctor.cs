@@ -7,6 +7,7 @@ using FedActors.Data;
 using FedActors.Data.Faults;
 using FedActors.Data.Networks;
 using FedActors.Data.Processes;
+using FedActors.Data.Scripts;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
@@ -342,7 +343,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     {
         var check = $"environment {environment.Name}";
         var report = await EnvironmentCheck.RunAsync(environment, CancellationToken.None);
-        if (report.Fault is { } fault)
+        var isForScripts = environment.Name != "default" && EnvironmentRules.FindObstacle(environment) is null;
+        if (report.Fault is not null && isForScripts)
+            Add(check, "for scripts only, because it lacks PyTorch or a reader of images");
+        else if (report.Fault is { } fault)
             Fail(check, fault);
         else if (EnvironmentCheck.HasSandbox)
             Add(check, $"{report.Versions}, in the sandbox");

@@ -34,7 +34,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
 
     private static readonly Fault AboveLimit = new(JobFaults.FilesAboveLimit,
         "The files of this author's unapproved jobs exceed maximum-unapproved-files in this hospital's policy.", "",
-        "They arrive when the data officer approves the job, or raises that limit.");
+        "They arrive when the data officer raises that limit, or approves a job that has no script.");
 
     private readonly FileStore _store = new(hospital.Started.Data);
     private readonly JobFolder _jobs = new(Path.Combine(hospital.Started.Data, JobFolder.Name));

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using FedActors.Core.Steps;
 using FedActors.Data.Networks;
+using FedActors.Data.Scripts;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Learning.Export;
@@ -13,8 +14,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Node.Roles;
 
-/// <summary>Finds out whether a hospital can run the network of a job. It executes nothing of the job, and never waits
-/// for a process. Not thread-safe.</summary>
+/// <summary>Finds out whether a hospital can run the network or the script of a job. It executes nothing of the job,
+/// and never waits for a process. Not thread-safe.</summary>
 /// <param name="stop">Ends the checks of environments.</param>
 internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop)
 {
@@ -34,14 +35,17 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
     /// <summary>Hears that the check of an environment has ended.</summary>
     public required Action OnChecked { get; init; }
 
-    /// <summary>Why the job's environment cannot run it. Null if it can, or if the job has no network.</summary>
+    /// <summary>Why the job's environment cannot run it. Null if it can, or if the job needs none.</summary>
     /// <param name="undecided">The answer until the environment's first check has ended.</param>
     public Fault? CheckEnvironment(CompiledJob job, Fault undecided)
     {
-        if (FindModel(job) is not { Environment: var name })
+        if (FindModel(job) is not { Environment: var name } model)
             return null;
         if (node.Settings.Environments.FirstOrDefault(one => one.Name == name) is not { } environment)
             return Refuse(EnvironmentCheck.DescribeMissing(name));
+        // A script need not use PyTorch.
+        if (model.Script is not null)
+            return Refuse(EnvironmentRules.FindObstacle(environment));
         if (!_trials.TryGetValue(name, out var trial) || trial.IsDue)
         {
             var check = Task.Run(async () => Refuse((await EnvironmentCheck.RunAsync(environment, stop)).Fault));
@@ -54,7 +58,8 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
     /// <summary>A fault if the job's description of its network is not true. Its files must have arrived.</summary>
     public Fault? CheckDescription(CompiledJob job)
     {
-        if (FindModel(job) is not { } model || job.Terms.FindFile(AttachedFile.Network) is not { } graph)
+        var graph = job.Terms.FindFile(AttachedFile.Network);
+        if (graph is null || FindModel(job) is not { Network: not null } model)
             return null;
         var path = new FileStore(node.Data).Locate(job.Terms.Study, graph);
         return _descriptions.GetOrAdd(job.Hash, () => Refuse(CheckFile(path, graph.Sha256, model)));
@@ -82,8 +87,8 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
     {
         try
         {
-            var model = AnalysisRun.Open(job, node.Analyses.Create).Model;
-            return model is ITableModel { Facts: { Network: not null } facts } ? facts : null;
+            var run = AnalysisRun.Open(job, node.Analyses.Create);
+            return run is { Limits.StartsProcess: true, Model: ITableModel model } ? model.Facts : null;
         }
         catch (FaultException)
         {

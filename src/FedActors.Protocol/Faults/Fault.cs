@@ -29,7 +29,7 @@ public sealed record Fault(FaultNumber Number, string What, string Where, string
 }
 
 /// <summary>Stops an operation because of errors that the user can fix. Contains all errors that were found.</summary>
-public sealed class FaultException : Exception
+public class FaultException : Exception
 {
     /// <param name="faults">At least one.</param>
     public FaultException(params IEnumerable<Fault> faults) : this(faults.ToArray()) { }
@@ -54,3 +54,7 @@ public enum ExitCode
     CannotConnect = 5,
     VerificationFailed = 6,
 }
+
+/// <summary>A script or a network has failed at a hospital, which leaves the round. The fault goes to the hub, so it
+/// holds nothing of a patient.</summary>
+public sealed class HospitalFailedException(Fault fault) : FaultException(fault);

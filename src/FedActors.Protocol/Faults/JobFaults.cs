@@ -41,10 +41,8 @@ public static class JobFaults
     /// next model has weights beyond 1,000,000,000. A hospital whose training diverges sends its last finite update.
     /// The round's record counts these hospitals but cannot name them. The job ends if training diverges at all
     /// hospitals or if the next model is over the limit. The last committed model is kept. A simulation does not commit
-    /// a model whose predictions are not numbers. The same number marks rounds in which a hospital's own program
-    /// failed.</summary>
-    /// <remedy>If a program failed, read the log of the hospitals' nodes. Correct the cause, and submit the job again.
-    /// Otherwise check the units of the features at every hospital. The log of a hospital names the problem if its
+    /// a model whose predictions are not numbers. A hospital whose network diverges leaves the round.</summary>
+    /// <remedy>Check the units of the features at every hospital. The log of a hospital names the problem if its
     /// training diverges. If all inputs are scaled, lower <c>job.training.learning-rate</c> or
     /// <c>job.training.local-steps</c>, or set <c>job.training.l2</c> above 0. If a simulation ended in round 40, run
     /// the same command with <c>--rounds 39 --fresh</c> to get the results of the last good model.</remedy>
@@ -118,8 +116,8 @@ public static class JobFaults
     /// a study, or abort a job.</remedy>
     public static readonly FaultNumber FilesAboveLimit = new(8144, ExitCode.NotReady);
 
-    /// <summary>A hospital cannot run a network. It lacks the job's Python environment, PyTorch or a sandbox. Or the
-    /// network's file is not what the signed job describes. Nothing is charged.</summary>
+    /// <summary>A hospital cannot run a network or a script. It lacks the job's Python environment, PyTorch or a
+    /// sandbox. Or the network's file is not what the signed job describes. Nothing is charged.</summary>
     /// <remedy>The hospital's operator declares the environment in <c>node.hospital.environments</c>, checks it with
     /// <c>fedactors doctor</c>, and restarts the node. Then submit the job again. If the file is at fault, export the
     /// network again.</remedy>

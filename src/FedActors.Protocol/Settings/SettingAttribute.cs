@@ -48,7 +48,7 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>The section of the job file, if it is not that of the property's record.</summary>
     public string? Section { get; init; }
 
-    /// <summary>The only value of the section's <c>kind</c> that has this key; null if all kinds have it.</summary>
+    /// <summary>The values of the section's <c>kind</c> that have this key, joined by "or"; null for all.</summary>
     public string? OnlyFor { get; init; }
 
     /// <summary>Whether a job file may write this number.</summary>

@@ -35,7 +35,7 @@ internal sealed class CardWords(ModelCardView card)
         OutcomeKind.Survival => $"The model gives the relative hazard of {TargetName}, and no absolute risk.",
         _ when Model.Network?.Mask is { } mask =>
             $"The model gives each pixel’s probability of lying in the mask “{Result.Label(mask.Column)}”.",
-        _ => "The job names no outcome. The hospitals’ program decides what the model gives.",
+        _ => "The job names no outcome. The script decides what the model gives.",
     };
 
     public string DescribePrivacy() => Result.Privacy is { Epsilon: { } epsilon } privacy
@@ -105,7 +105,7 @@ internal sealed class CardWords(ModelCardView card)
     {
         var size = $"an image with {ResultText.Plural(image.Shape[0], "channel")}, "
             + $"resized to {string.Join(" × ", image.Shape.Skip(1))}";
-        return image.Window is [var low, var high]
+        return image.FindWindow() is var (low, high)
             ? $"{size}, with a window from {NumberText.Of(low)} to {NumberText.Of(high)}"
             : size;
     }

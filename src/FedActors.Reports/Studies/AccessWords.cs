@@ -121,6 +121,9 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
         AccessFeature.TrainingWithoutNoise => NameRisk("TRAINING WITHOUT NOISE", need.Jobs,
             $"{Disclosure.RowsWarning} It is trained by gradient steps without noise, so its readers may "
                 + "recover every row."),
+        AccessFeature.Script => NameRisk("SCRIPT", need.Jobs,
+            "The researchers' own code reads the patients, and decides what goes into the sums. It can put whole rows "
+                + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
         AccessFeature.MissingHospitals => NameRisk("MISSING HOSPITALS", need.Jobs,
             "A sum without noise may lack a hospital, also from the start. The hub and one hospital can then subtract "
                 + "two sums, and so read each hospital's own."),
@@ -150,8 +153,6 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
             yield return NameRisk("MANY FIGURES", large,
                 $"A result can have more than {ManyFigures:#,0} exact figures. Hundreds of coefficients, or a curve "
                     + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
-        if (Name(job => job.Limits.RunsProgram) is [_, ..] programs)
-            yield return NameRisk("PROGRAM", programs, "A program of the hospital reads the patients.");
         if (Name(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
             yield return NameRisk("NETWORK", networks,
                 "A crafted network can be slower if one patient has a certain value, so its duration can reveal that "

@@ -36,10 +36,6 @@ internal sealed class ChangedSettings(ExpressionWords words)
         record is PrivacyPlan { Clip: 1, DerivesClip: true }
         && field.Property.Name is nameof(PrivacyPlan.Clip) or nameof(PrivacyPlan.DerivesClip);
 
-    // A network has hundreds of tensors. The hash of its file covers them, and the page gives their total size.
-    private static bool IsOfFile(object record, SettingField field) =>
-        record is IStartSection model && model.FindProgram() is null && field.Key == "tensors";
-
     private List<Fact> ListChanged(object record)
     {
         var type = record.GetType();
@@ -57,7 +53,7 @@ internal sealed class ChangedSettings(ExpressionWords words)
             var value = field.Property.GetValue(record);
             if (IsRecord(value))
                 facts.AddRange(ListChanged(value));
-            else if (!IsDefault(field, value, fresh) && !IsDefaultClip(record, field) && !IsOfFile(record, field))
+            else if (!IsDefault(field, value, fresh) && !IsDefaultClip(record, field))
                 facts.Add(new(Name(field), Write(value, field)));
         }
         return facts;
@@ -68,8 +64,6 @@ internal sealed class ChangedSettings(ExpressionWords words)
     {
         var design = model.Design;
         var own = words.Add(design.Variables);
-        if (model.Program is { } program)
-            yield return new("Program", Quotation.Quote(program.Name));
         yield return new("The tested model predicts", Join(design.Target.Columns.Select(words.Name)));
         if (design.Formula is { } formula)
             yield return new("Its formula", own.Write(formula));

@@ -89,8 +89,9 @@ public static class Dossier
 
     private static string DescribeCode(StudyWords words)
     {
-        if (words.Planned.Any(job => job.Limits.RunsProgram))
-            return "A job names a program that the hospital has installed. It brings no code of its own.";
+        if (words.Planned.Any(job => job.Limits.RunsScript))
+            return "A job brings a Python script, whose source each data officer sees before the approval. It runs in "
+                + "a sandbox without a network, unless the hospital has waived that.";
         if (words.Planned.Any(job => job.Limits.RunsNetwork))
             return "A job brings a network as a graph of tensor operations, and no code. The node's own runner "
                 + "computes it with PyTorch, in a sandbox unless the hospital has waived that.";

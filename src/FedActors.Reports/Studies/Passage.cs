@@ -21,6 +21,9 @@ public sealed class Passage(string heading, IEnumerable<string> paragraphs, IEnu
     public ImmutableArray<Fact> Facts { get; } =
         [.. (facts ?? []).Select(one => new Fact(Clean(one.Name), Clean(one.Text)))];
 
+    /// <summary>Source code, which follows the paragraphs.</summary>
+    public ImmutableArray<SourceLine> Source { get; init; } = [];
+
     public bool IsEmpty() => Paragraphs.IsEmpty && Facts.IsEmpty;
 
     /// <summary>A researcher's text without characters that could hide, reorder or push away words. Each run of them,
@@ -37,6 +40,7 @@ public sealed class Passage(string heading, IEnumerable<string> paragraphs, IEnu
     {
         var lines = new List<string> { heading };
         lines.AddRange(Paragraphs.SelectMany(paragraph => Wrap(paragraph, indent: 2)));
+        lines.AddRange(Source.Select(line => $"{line}"));
         var width = Math.Min(WidestName, Facts.Select(fact => fact.Name.Length).DefaultIfEmpty().Max());
         foreach (var (name, text) in Facts)
         {

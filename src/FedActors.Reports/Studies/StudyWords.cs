@@ -111,6 +111,8 @@ public sealed class StudyWords(
             facts.Add(new("Filter", $"only the patients for whom {words.Write(settings.Where)}."));
         if (job.Run.Model is ITableModel { Facts: { Network: not null } model })
             facts.AddRange(DescribeNetwork(model, words));
+        if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
+            facts.Add(new("Weights", $"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}."));
         var changed = new ChangedSettings(words).List(job.Job, analyses.Find(settings.Analysis)!);
         facts.AddRange(changed.Select(setting => setting with { Text = $"{setting.Text}." }));
         facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
@@ -154,7 +156,7 @@ public sealed class StudyWords(
         string DescribeImage(ImageColumn image)
         {
             var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
-            var window = image.Window is [var low, var high] ? $", in the window from {low} to {high}" : "";
+            var window = image.FindWindow() is var (low, high) ? $", in the window from {low} to {high}" : "";
             return $"{words.Name(image.Column)}, as {size}{window}";
         }
     }

@@ -8,6 +8,9 @@ internal static class RemovedSettings
 
     private const string Networks = "Train a PyTorch network: set kind = torch. See docs/networks.md.";
 
+    private const string Scripts =
+        "A script now travels with its job: model { kind = script, run = train.py }. See docs/trainers.md.";
+
     private const string AlwaysSecure = "Remove it: sums are always secure.";
 
     private const string SecureSums = $"{AlwaysSecure} A large simulation leaves out the masks itself.";
@@ -26,8 +29,12 @@ internal static class RemovedSettings
     private static readonly Dictionary<string, string> Successors = new(StringComparer.Ordinal)
     {
         ["job.cohort"] = "Call the section participation. Its key patience is now called timeout.",
+        ["job.data.trainer"] = Scripts,
         ["job.model.kind = cnn"] = Networks,
+        ["job.model.kind = external"] = Scripts,
         ["job.model.kind = resnet-18"] = Networks,
+        ["job.model.sha256"] = Scripts,
+        ["job.model.trainer"] = Scripts,
         ["job.participation.patience"] = "Call it timeout.",
         ["job.privacy.declared"] = NoiseForPrograms,
         ["job.privacy.group-time"] = NoiseForPrograms,
@@ -45,6 +52,7 @@ internal static class RemovedSettings
         ["job.training.norm-bound"] = RobustRules,
         ["job.training.selected"] = RobustRules,
         ["node.hospital.secure-sums-only"] = AlwaysSecure,
+        ["node.hospital.trainers"] = "Scripts now travel with their jobs. Declare node.hospital.environments.",
         ["node.hospital.training-without-noise"] = AccessLevels,
         ["node.hospital.without-noise"] = AccessLevels,
         ["policy.declared-noise"] = "Remove it. The node never relies on noise that a program adds.",

@@ -29,7 +29,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
     private Func<HospitalData, ITrainer>? OpenTrainer { get; init; }
 
     /// <summary>Begins the runs of a simulated job.</summary>
-    /// <param name="folder">Where a program may work.</param>
+    /// <param name="folder">Where a script may work.</param>
     public static Task<Baselines> StartAsync(
         SimulatedTraining job, double threshold, string folder, CancellationToken cancel)
     {
@@ -52,7 +52,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         var models = new Tested[hospitals.Length];
         var next = -1;
 
-        // In the thread pool, the runs would hold up the federation. Programs would compete, for example for a GPU.
+        // In the thread pool, the runs would hold up the federation. Scripts would compete, for example for a GPU.
         var threads = Enumerable.Range(0, OpenTrainer is null ? Environment.ProcessorCount : 1);
         await Task.WhenAll(threads.Select(
             _ => Task.Factory.StartNew(Work, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
@@ -90,7 +90,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
             var weights = state.Weights.As(model.Facts.Layout);
             await trainer.PrepareAsync(_job.Model, cancel);
             var rows = await trainer.PredictAsync(weights.ParameterBytes(), cancel);
-            var metrics = ComparedMetrics.Of(rows, threshold) ?? Fail("The program measured nothing for this model.");
+            var metrics = ComparedMetrics.Of(rows, threshold) ?? Fail("The script measured nothing for this model.");
             return new Tested(metrics, rows) { Parameters = [.. weights.Parameters] };
         }
         catch (FaultException e)
@@ -111,7 +111,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         if (model.Facts.Network?.Mask is not null)
             return Fail("The masks of several models are not averaged.");
         if (all.Exists(rows => rows.Truth.Rows != data.Test.Rows || rows.Match != OutcomeMatch.SameRows))
-            return Fail("The program did not send a prediction and the outcome of patients.csv, row by row.");
+            return Fail("The script did not send a prediction and the outcome of patients.csv, row by row.");
         var mean = new double[all[0].Answers.Length];
         foreach (var rows in all)
             TensorPrimitives.Add(mean, rows.Answers.Span, mean);

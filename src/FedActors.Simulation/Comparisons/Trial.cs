@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.VectorCodes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
@@ -19,12 +19,12 @@ public sealed record Trial(Predictions All, Func<int, Predictions> AtHospital)
     // Nobody looks at more.
     private const int MostPictures = 60;
 
-    /// <summary>What a hospital's own program drew.</summary>
+    /// <summary>What a script drew.</summary>
     public ImmutableArray<DrawnPicture> Pictures { get; init; } = [];
 
     /// <summary>Applies a model at one hospital after the other. So the figures of a hospital do not depend on the
-    /// order in which a program reports its patients.</summary>
-    /// <param name="folder">Where a program may work.</param>
+    /// order in which a script reports its patients.</summary>
+    /// <param name="folder">Where a script may work.</param>
     public static async Task<Trial> RunAsync(
         SimulatedTraining job, GlobalModel weights, string folder, CancellationToken cancel)
     {
@@ -36,13 +36,13 @@ public sealed record Trial(Predictions All, Func<int, Predictions> AtHospital)
         var pictures = new List<DrawnPicture>();
         foreach (var (site, tests) in job.Data.TestRecords.Index().Where(site => site.Item.Rows.Length > 0))
         {
-            // The program expects patients to train on too.
+            // The script expects patients to train on too.
             var own = hospitals.ElementAtOrDefault(site);
             var work = Path.Combine(folder, site == 0 ? "test" : $"test-{site + 1}");
             await using var trainer = job.OpenTrainer(own ?? hospitals[0], tests, work);
             if ((await trainer.PrepareAsync(job.Model.Weights, cancel)).Fault is { } fault)
                 throw new FaultException(fault);
-            if (trainer is not ProgramTrainer program)
+            if (trainer is not ScriptTrainer program)
             {
                 parts[site] = await trainer.PredictAsync(weights.ParameterBytes(), cancel);
                 continue;

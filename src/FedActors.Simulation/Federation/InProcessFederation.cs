@@ -145,6 +145,8 @@ public sealed class InProcessFederation : IAsyncDisposable
             Folds = _folds,
             Privacy = _setup.Privacy.Of(hospital),
             ReadFile = (_, _) => ImmutableCollectionsMarshal.AsArray(_setup.Start?.ToBytes() ?? default),
+            // People simulate a job to try their code out. So its first failure ends the run.
+            OnFailed = fault => _end.TrySetException(new FaultException(fault)),
         };
         if (_usesMasks)
         {

@@ -6,7 +6,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Data;
-using FedActors.Data.Programs;
+using FedActors.Data.Networks;
 using FedActors.Data.Queries;
 using FedActors.Learning;
 using FedActors.Learning.Export;
@@ -33,14 +33,12 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var faults = file.Faults.ToList();
         var source = options.Frame?.ToSource()
             ?? file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
-        var program = file.ReadTrainer(faults);
         if (faults.Count > 0)
             throw new FaultException(faults);
-        // A run with another version of the program is another run.
-        var job = file.ReadWithVersion(program);
-        RequireFiles(job, program);
-        if (program?.DescribeHiddenGpus() is { } hidden)
-            _notes.Add(hidden);
+        var job = file.Read();
+        if (file.RunsScript && !EnvironmentCheck.HasSandbox)
+            _notes.Add("The script runs without a sandbox, because this machine has no working bubblewrap. A hospital "
+                + "will hide its network and its other files from the script.");
         // These faults need no patients, and a query can take minutes.
         if (job.Dictionary.IsEmpty)
             file.CheckWithoutTable();
@@ -66,7 +64,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         _notes.AddRange(dataset.Notes);
         if (training is not null)
             CheckHoldout(table, share);
-        var isBuiltIn = program is null && file.Network is null;
+        var isBuiltIn = !file.RunsScript && file.Network is null;
         var dictionary = columns.Choose(dataset, trains: training is not null && isBuiltIn, _notes);
         var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
         var run = file.Check(declared, dataset.Hospitals.Select(one => $"{one.Hospital}"));
@@ -75,17 +73,16 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (run.Limits.HeldOut != share)
             dataset = Divide(table, job, run.Limits.HeldOut, source);
         var all = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
-        var kept = all.Keep(program is null ? run.Job.DeclareColumns() : JobColumns.ListUsed(run));
+        var kept = all.Keep(file.RunsScript ? JobColumns.ListUsed(run) : run.Job.DeclareColumns());
         var cohort = dataset.Select(records => records, all)
             .Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run)).SetAside(run.Limits.Validation);
-        if (program is null && AnalysisCatalog.BuiltIn.FindListed(job) is not null)
+        if (!file.RunsScript && AnalysisCatalog.BuiltIn.FindListed(job) is not null)
             NoteOwnWords(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
         {
             Dataset = dataset,
             Queried = queried,
             Start = start,
-            Program = program,
         };
     }
 
@@ -94,19 +91,6 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     // The user has said who tests, or asks for figures that need test patients, or can get no others.
     private bool KeepsHeldOut(WantedTraining training, Table table) =>
         HasHeldOut(table) || options.Fold is not null || options.IsRepeated || !training.MayBeTestedWithNoise;
-
-    private void RequireFiles(JobContext job, TrainerProgram? program)
-    {
-        if (file.FindProgram() is null)
-            return;
-        if (program is null)
-            throw new FaultException(new Fault(InputFaults.MissingKey, "Nothing says which program trains the model.",
-                $"{file.Path}: job.data.trainer", "Write data { trainer { command = [python3, train.py] } }."));
-        if (file.Start is null && job.Terms.StartFrom is null)
-            throw new FaultException(new Fault(InputFaults.DataFileMissing,
-                "The job gives only the SHA-256 of its start weights.", $"{file.Path}: job.model.start",
-                "Name the file with the start weights, for example start.safetensors."));
-    }
 
     private void NoteTarget(TargetPlan target, Table table, PatientSource source)
     {

@@ -6,7 +6,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Networks;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
@@ -35,14 +35,11 @@ public sealed record OpenedJob(
     /// <summary>The parameters that the job starts from; null if they follow from the seed.</summary>
     public GlobalModel? Start { get; init; }
 
-    /// <summary>The hospitals' program; null if FedActors computes everything.</summary>
-    public TrainerProgram? Program { get; init; }
-
     /// <summary>Computes the job's network for all hospitals; null before <see cref="ReadFilesAsync"/>.</summary>
     public INetworkRunner? Runner { get; private init; }
 
     /// <summary>Whether this process computes the job's model itself.</summary>
-    public bool IsBuiltIn => Program is null && File.Network is null;
+    public bool IsBuiltIn => !File.RunsScript && File.Network is null;
 
     public JobContext Job => Run.Job;
 
@@ -97,8 +94,8 @@ public sealed record OpenedJob(
         return this with { Cohort = cohort, Runner = runner };
     }
 
-    /// <summary>Patients for the job's program.</summary>
-    /// <exception cref="FaultException">FA-2001, FA-2005: the program needs a file that does not exist.</exception>
+    /// <summary>Patients for the job's script.</summary>
+    /// <exception cref="FaultException">FA-2001, FA-2005: the script needs a file that does not exist.</exception>
     public PatientFolder CreateFolder(ITableModel model, Records train, Records tests, Records? validation = null)
     {
         var folder = PatientFolder.Create(model, train, tests, Source, validation);

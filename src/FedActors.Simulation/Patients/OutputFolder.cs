@@ -58,7 +58,7 @@ public sealed class OutputFolder : IDisposable
     /// </summary>
     public string Ledgers => System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(Path)) + ".ledgers";
 
-    /// <summary>Where the hospitals' own programs work.</summary>
+    /// <summary>Where the scripts work.</summary>
     public string Trainers => System.IO.Path.Combine(System.IO.Path.GetFullPath(Path), "trainers");
 
     /// <summary>The folder of another job's run, next to this one.</summary>

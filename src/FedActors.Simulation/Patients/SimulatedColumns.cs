@@ -51,7 +51,7 @@ internal sealed class SimulatedColumns
         var read = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
             .Append(Wanted.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
         _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
-        if (IsDrafted && file.FindProgram() is not null)
+        if (IsDrafted && file.RunsScript)
             table = DeclareFiles(table, source);
         if (IsDrafted && file.Network is { } network)
             table = DeclareImages(table, source, network);
@@ -152,7 +152,7 @@ internal sealed class SimulatedColumns
     private JobContext WithDictionary() =>
         _job with { Settings = _job.Settings with { Dictionary = _dictionary.Entries } };
 
-    // A program gets the files of each such column, for example images and their masks.
+    // A script gets the files of each such column, for example images and their masks.
     private Table DeclareFiles(Table table, PatientSource source)
     {
         var entries = FileColumns.Propose(table, source).Where(entry => !Wanted.Target.Columns.Contains(entry.Name));

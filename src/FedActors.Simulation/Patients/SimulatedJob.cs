@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
@@ -64,27 +64,32 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
             one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null));
     }
 
-    /// <summary>The job's program or network for each hospital. If the job has none, FedActors' own trainers.</summary>
-    /// <param name="folder">Where the programs work.</param>
-    /// <param name="log">Receives log messages about the programs.</param>
-    /// <param name="failed">Is called when a program fails.</param>
-    public Dictionary<HospitalId, ITrainer> CreateTrainers(
-        string folder, Action<string> log, Action<FaultException> failed)
+    /// <summary>The job's script or network for each hospital. If the job has none, FedActors' own trainers.</summary>
+    /// <param name="folder">Where the scripts work.</param>
+    /// <param name="log">Receives log messages about the scripts.</param>
+    /// <param name="warn">Hears if a repeated round gives another update. Null: no round is repeated.</param>
+    public Dictionary<HospitalId, ITrainer> CreateTrainers(string folder, Action<string> log, Action<string>? warn)
     {
         if (Opened.IsBuiltIn || Run.Model is not ITableModel model)
             return CreateTrainers();
         var design = model.Facts.Design;
+        var largest = Cohort.Hospitals.MaxBy(one => one.Train.Count)!.Hospital;
         return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);
 
         ITrainer CreateTrainer(HospitalRecords own)
         {
-            if (Opened.Program is not { } program)
-                return new NetworkTrainer(Opened.Runner!, model.Facts, own);
+            if (Opened.Runner is { } runner)
+                return new NetworkTrainer(runner, model.Facts, own);
             var patients =
                 Opened.CreateFolder(
                     model, own.Train.Usable(design), own.Test.Usable(design), own.Validation.Usable(design));
-            var work = Path.Combine(folder, own.Hospital.FileName);
-            return new ProgramTrainer(program, patients, work, log) { Failed = failed };
+            var site = Opened.File.PlaceScript(Path.Combine(folder, own.Hospital.FileName), log);
+            // All hospitals have the same Python here, so one of them checks the script.
+            var isChecked = own.Hospital == largest;
+            var trainer = new ScriptTrainer(site with { HasDryRun = isChecked }, patients);
+            if (!isChecked || warn is null)
+                return trainer;
+            return new RepeatedRound(trainer, Training!.Model.LateRound, warn);
         }
     }
 

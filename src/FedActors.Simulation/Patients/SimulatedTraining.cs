@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Steps;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Tables.Designs;
@@ -24,7 +24,7 @@ public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Traina
     /// <summary>The hospitals that a round of training invites.</summary>
     public int Invited => Run.Job.Participation.CountInvited(Cohort.Hospitals.Length);
 
-    /// <summary>The job's program or network, with one hospital's training patients and any test patients.</summary>
+    /// <summary>The job's script or network, with one hospital's training patients and any test patients.</summary>
     /// <param name="folder">Where it works.</param>
     public ITrainer OpenTrainer(HospitalData own, Records tests, string folder)
     {
@@ -34,7 +34,7 @@ public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Traina
             return new NetworkTrainer(runner, Model.Facts, records with { Validation = own.ValidationRecords! });
         }
         var patients = Opened.CreateFolder(Model.Weights, own.TrainRecords!, tests, own.ValidationRecords);
-        return new ProgramTrainer(Opened.Program!, patients, folder, _ => { });
+        return new ScriptTrainer(Opened.File.PlaceScript(folder, _ => { }), patients);
     }
 
     /// <summary>The training whose missing values are filled as in this form. It is the same instance if that changes

@@ -4,7 +4,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
 using FedActors.Data.Processes;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
@@ -15,7 +15,7 @@ using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Rehearsals;
 
-/// <summary>Does a hospital's work before a rehearsal: patients, policy, ledger, program and node file.</summary>
+/// <summary>Does a hospital's work before a rehearsal: patients, policy, ledger and node file.</summary>
 /// <param name="federation">Has enrolled the hospital.</param>
 public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, LocalFederation federation)
 {
@@ -59,15 +59,10 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
                 ["memory"] = source.MemoryMegabytes,
             },
         };
-        if (job.Opened.Program is not null || Environments.Length > 0)
-            LinkFiles(job.Opened.Program?.Files ?? []);
+        if (Environments.Length > 0)
+            LinkFiles();
         foreach (var name in Environments)
             (settings["environments"] ??= new JsonObject())[name] = Describe(PythonEnvironment.FindLocal());
-        if (job.Opened.Program is { } program)
-        {
-            ProgramFiles.CopyInto(program, PathOf(""));
-            settings["trainers"] = new JsonObject { [job.Opened.File.FindProgram()!] = Describe(program) };
-        }
         return federation.WriteNodeFile(hospital.Site, HoconWriter.Write(new JsonObject { ["hospital"] = settings }));
     }
 
@@ -109,14 +104,14 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             """);
     }
 
-    // A node finds the program's files and the patients' files beside its node file.
-    private void LinkFiles(IEnumerable<string> ofProgram)
+    // A node finds the patients' files beside its node file.
+    private void LinkFiles()
     {
         var patients = new PatientFolder(hospital.Records.Train, hospital.Records.Test, job.Opened.Source);
         string[] later = ["node.conf", "log", "pid", "state"];
         var taken = Directory.GetFileSystemEntries(PathOf("")).Select(Path.GetFileName).Concat(later)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        foreach (var name in ofProgram.Concat(patients.Names))
+        foreach (var name in patients.Names)
         {
             var top = Path.GetRelativePath(PathOf(""), PathOf(name)).Split(Path.DirectorySeparatorChar)[0];
             if (taken.Contains(top))
@@ -135,29 +130,4 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
         ["variables"] = JsonSerializer.SerializeToNode(local.Variables),
         ["sandbox"] = "optional",
     };
-
-    private static JsonObject Describe(TrainerProgram program)
-    {
-        // An interpreter such as .venv/bin/python stays where it is.
-        var command = program.Command;
-        var interpreter = Path.Combine(program.Folder, command[0]);
-        if (!program.Files.Contains(command[0]) && File.Exists(interpreter))
-            command = command.SetItem(0, interpreter);
-        var approved = program.Approved ?? [ProgramFiles.DigestOf(program)];
-        var variables = program.Environment.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value));
-        var settings = new JsonObject
-        {
-            ["command"] = HoconWriter.List(command),
-            ["files"] = HoconWriter.List(program.Files),
-            ["sha256"] = HoconWriter.List(approved.Select(version => $"{version}")),
-            ["environment"] = new JsonObject(variables),
-            ["processes"] = program.Processes,
-            ["reads"] = HoconWriter.List(program.Reads),
-            ["gpus"] = program.Gpus,
-            ["patience"] = $"{program.Timeout.TotalSeconds}s",
-        };
-        if (program.MemoryMegabytes is { } memory)
-            settings["memory"] = memory;
-        return settings;
-    }
 }

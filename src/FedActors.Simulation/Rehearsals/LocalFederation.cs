@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
@@ -135,6 +135,6 @@ public sealed class LocalFederation
         _nodes.TryRemove(node.Name, out _);
         node.Dispose();
         // A training program survives a killed node, so that the node's next start loses no work.
-        await ProgramTrainer.EndAbandonedAsync(Path.Combine(PathOf(node.Name), "state", "trainers"));
+        await ScriptTrainer.EndAbandonedAsync(Path.Combine(PathOf(node.Name), "state", "trainers"));
     }
 }

@@ -5,7 +5,6 @@ using FedActors.Client.Results;
 using FedActors.Core.Settings;
 using FedActors.Data.Networks;
 using FedActors.Hospital.Policy;
-using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
@@ -70,10 +69,6 @@ public sealed class RehearsedJob
                 $"Rehearse '{earlier}' with --keep. "
                     + $"Then send this job to that hub with 'fedactors job run --study {RehearsedStudy.UsualName}'."));
         var opened = OpenedJob.Open(file, options, cancel);
-        if (opened.Program is { Command.IsEmpty: true } attached)
-            throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
-                "A rehearsal starts one program for each hospital, but the job gives no command.", attached.Where,
-                "Write command = [python3, train.py] instead of folder."));
         var job = new RehearsedJob(opened, opened.Trains ? SimulatedJob.Prepare(opened, options) : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
             throw new FaultException(tooLarge);
@@ -135,9 +130,7 @@ public sealed class RehearsedJob
 
     private void DescribeFiles(JsonObject model)
     {
-        if (Opened.Run.Model is ITableModel { Facts.Program: { } program })
-            model["sha256"] = program.Sha256;
-        MakeAbsolute(model, "start", Opened.File);
+        ScriptSection.FixFolder(model, Opened.File.Path);
         MakeAbsolute(model, "file", Opened.File);
         if (!Opened.File.TestsPlannedJob)
             MakeAbsolute(model, "from", Opened.File);

@@ -56,8 +56,8 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     public RehearsedJob Setup => Jobs.FirstOrDefault(job => job.Opened.Run.Limits.HeldOut > 0)
         ?? Jobs.FirstOrDefault(job => job.Opened.Trains) ?? Jobs[0];
 
-    /// <summary>The names of the Python environments that the jobs' networks need.</summary>
-    public IEnumerable<string> Environments => Jobs.Where(job => job.Opened.File.Network is not null)
+    /// <summary>The names of the Python environments that the jobs need.</summary>
+    public IEnumerable<string> Environments => Jobs.Where(job => !job.Opened.IsBuiltIn)
         .Select(job => ((ITableModel)job.Opened.Run.Model!).Facts.Environment).Distinct();
 
     /// <summary>Reads a job, or a study with its jobs, and their patients. Writes nothing.</summary>
@@ -79,7 +79,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         ];
         if (jobs.IsEmpty || jobs.Skip(1).Any(job => !SharesHospitals(job, jobs[0])))
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
-                "A rehearsal of a study needs jobs with the same query and dictionary, and without programs.",
+                "A rehearsal of a study needs jobs with the same query and dictionary.",
                 $"{options.JobFile}: study.jobs",
                 "Give each job the same data section, or rehearse the jobs one by one."));
         var keys = StudyFile.ListKeys(options.JobFile);
@@ -106,6 +106,5 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
 
     private static bool SharesHospitals(RehearsedJob job, RehearsedJob other) =>
         job.Opened.Source.Query == other.Opened.Source.Query
-        && DictionaryFile.Write(job.Job.Dictionary) == DictionaryFile.Write(other.Job.Dictionary)
-        && (job.Opened.Program ?? other.Opened.Program) is null;
+        && DictionaryFile.Write(job.Job.Dictionary) == DictionaryFile.Write(other.Job.Dictionary);
 }

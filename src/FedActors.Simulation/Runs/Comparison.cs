@@ -71,7 +71,7 @@ internal sealed class Comparison : IDisposable
             Folder.Empty();
         }
 
-        // FedActors trains the other models at the same time. A program would compete with itself, for example for a
+        // FedActors trains the other models at the same time. A script would compete with itself, for example for a
         // GPU.
         if (Compares && IsBuiltIn)
             _others = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
@@ -130,7 +130,7 @@ internal sealed class Comparison : IDisposable
 
         var trial = await Trial.RunAsync(_job, model.Weights, Folder.Trainers, cancel);
 
-        // A program may send neither predictions nor metrics. Then there is nothing to compare.
+        // A script may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
         var compares = Compares && isMeasured;
         var others = compares ? await TrainOthersAsync(cancel).WaitAsync(cancel) : Baselines.LeftOut(_job.Data);
@@ -175,7 +175,7 @@ internal sealed class Comparison : IDisposable
     private bool WasFinished(FinishedJob finished) =>
         _rounds.CommittedBefore == RoundRecord.ListIterations(finished.Rounds).Length;
 
-    // Repeating loses nothing: it gives the same rounds. But noise would cost budget, and a program may take days.
+    // Repeating loses nothing: it gives the same rounds. But noise would cost budget, and a script may take days.
     private bool CanRepeat()
     {
         if (!IsBuiltIn || _job.Run.Job.HasNoise)
@@ -206,7 +206,7 @@ internal sealed class Comparison : IDisposable
         if (result.KeptRound is { } kept)
             yield return $"The job keeps the model of round {kept:#,0} of {summary.Rounds:#,0}.";
         if (!trial.All.Undeclared.IsEmpty)
-            yield return "The job does not declare these metrics of the program, so they stay at the hospitals: "
+            yield return "The job does not declare these metrics of the script, so they stay at the hospitals: "
                 + $"{PeerText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.";
     }
 

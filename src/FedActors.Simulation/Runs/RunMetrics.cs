@@ -19,7 +19,7 @@ namespace FedActors.Simulation.Runs;
 internal static class RunMetrics
 {
     private const string Untested =
-        "The program sent no predictions and no declared metric, so nobody knows how good the model is. "
+        "The script sent no predictions and no declared metric, so nobody knows how good the model is. "
             + "docs/trainers.md shows how to send them.";
 
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>

@@ -62,7 +62,7 @@ public static class SimulatedFrame
     private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)
     {
         var file = source.Rename(ContentName.None).Open(study);
-        var job = file.ReadWithVersion(file.ReadTrainer([]));
+        var job = file.Read();
         using var content = new CanonicalWriter("FA/simulated/v1");
         content.Text(SoftwareVersion.Text).Digest(job.Compile().Hash).Digest(frame.Hash());
         content.Text(file.ListDraftChanges().ToJsonString());

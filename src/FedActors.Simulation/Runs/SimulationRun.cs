@@ -3,6 +3,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Queries;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Sections;
@@ -23,9 +24,8 @@ public sealed class SimulationRun
     private readonly Comparison? _comparison;
     private readonly UnseenHospitals? _unseen;
     private readonly FindingNotes _findings = new();
-    private readonly ConcurrentQueue<string> _programNotes = [];
+    private readonly ConcurrentQueue<string> _scriptWarnings = [];
     private readonly ConcurrentDictionary<string, bool> _logged = [];
-    private readonly TaskCompletionSource<FinishedJob> _failure = new();
 
     private SimulationRun(
         SimulatedJob job, SimulationOptions options, Comparison? comparison = null, UnseenHospitals? unseen = null)
@@ -82,7 +82,7 @@ public sealed class SimulationRun
         var view = new ReportView(result, outcome.Story)
         {
             IsSimulation = true,
-            Notes = [.. notes, .. _programNotes.Distinct(), .. _findings.List()],
+            Notes = [.. notes, .. _findings.List()],
         };
         var results = new ResultFolder(outcome.OutDirectory);
         if (_comparison is null)
@@ -123,13 +123,17 @@ public sealed class SimulationRun
         var scratch = Directory.CreateTempSubdirectory("fedactors-");
         try
         {
-            var trainers = _job.CreateTrainers(_comparison?.Folder.Trainers ?? scratch.FullName, Log, Fail);
+            var trainers = _comparison is null
+                ? _job.CreateTrainers(scratch.FullName, Log, warn: null)
+                : _job.CreateTrainers(_comparison.Folder.Trainers, Log, _scriptWarnings.Enqueue);
             var hospitals = _job.Cohort.Hospitals.ToDictionary(
                 one => one.Hospital, IHospitalData (one) => _findings.Watch(one, trainers[one.Hospital]));
             await using var federation = InProcessFederation.Start(
                 _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.AddTo(setup) ?? setup);
-            var running = federation.RunAsync(news => _comparison?.Follow(news), cancel);
-            return await await Task.WhenAny(_failure.Task, running);
+            var finished = await federation.RunAsync(news => _comparison?.Follow(news), cancel);
+            foreach (var warning in _scriptWarnings.Distinct())
+                finished = finished with { Result = finished.Result.Warn(TrainingFaults.ScriptRemembers, warning) };
+            return finished;
         }
         finally
         {
@@ -137,20 +141,10 @@ public sealed class SimulationRun
         }
     }
 
-    // The programs of all hospitals often say the same.
+    // The scripts of all hospitals often say the same.
     private void Log(string text)
     {
         if (_logged.TryAdd(text, true))
             _comparison?.Note(text);
-    }
-
-    // People simulate a training to try their program out. So its first failure ends the run, and says what the program
-    // said. An evaluation goes on without that hospital's predictions, as on real nodes.
-    private void Fail(FaultException failure)
-    {
-        if (_job.Training is null)
-            _programNotes.Enqueue(failure.Message);
-        else
-            _failure.TrySetException(failure);
     }
 }

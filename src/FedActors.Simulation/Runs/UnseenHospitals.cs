@@ -68,7 +68,7 @@ public sealed class UnseenHospitals
 
     /// <summary>The report with the test at each hospital. A fold that fails says why.</summary>
     /// <param name="report">Has the comparison of the whole job.</param>
-    /// <param name="folder">Where a program may work.</param>
+    /// <param name="folder">Where a script may work.</param>
     /// <exception cref="FaultException">All folds fail.</exception>
     internal async Task<ReportView> AddToAsync(ReportView report, string folder, CancellationToken cancel)
     {
@@ -121,11 +121,11 @@ public sealed class UnseenHospitals
         var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Facts.Layout));
         var test = opened.IsBuiltIn ? Aim(training, model, patients) : AimProgram(patients, rows);
         // A network's terms have the scales of its fold.
-        if (model.Model.IsNetwork)
+        if (model.Facts.Network is not null)
             test = test with { Model = training.Model };
         var trial = await Trial.RunAsync(test, model.Weights, folder, cancel);
         var federated = ComparedMetrics.Of(trial.All, threshold) ?? throw Refuse(
-            "The program sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
+            "The script sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
 
         var others = _options.Compares
             ? await BaselineRuns.StartAsync(test, threshold, folder, cancel)
@@ -188,7 +188,7 @@ public sealed class UnseenHospitals
         return fold with { Data = new FederatedData(fold.Data.Hospitals, test) { TestRecords = [usable] } };
     }
 
-    // A program prepares its inputs itself, and takes all its patients from one table.
+    // A script prepares its inputs itself, and takes all its patients from one table.
     private SimulatedTraining AimProgram(Records patients, int[] otherRows)
     {
         var design = _whole.Model.Facts.Design;

@@ -72,8 +72,8 @@ public sealed class EvaluatePredictions(
                 + "The hospitals' own test uses training patients, so it looks too good.");
         result = ScoreCheck.Report(result, sums, model.Goal.Target.Name);
         if (sums.OtherOutcomes > 0)
-            result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the program sent are not the values "
-                + $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
+            result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the script sent are not the values "
+                + $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the script's outcomes.");
         return MetricWarnings.WarnOfReversedRanks(result);
     }
 

@@ -2,7 +2,7 @@
 //      1. Count the tested patients of each level. A small level gets no estimate, and stays out of the sums.
 //      2. Count the scores of each group in bins, if the outcome has an AUROC.
 //      3. Add the ratios of each group, as the test of all patients does.
-//      4. Add the metrics that a program has computed itself, if the job declares any.
+//      4. Add the metrics that a script has computed itself, if the job declares any.
 //      The classes of all patients need no sum of their own.
 //  Bins:     they hold equal shares of all tested patients. Rows in one bin count as tied.
 
@@ -57,7 +57,7 @@ public sealed class EvaluateSubgroups : IAnalysis
     /// <inheritdoc cref="EvaluatePredictions.CountPatients"/>
     public Func<State, long> CountPatients { get; init; } = _ => 0;
 
-    /// <summary>The metrics that the job declares for the hospitals' program.</summary>
+    /// <summary>The metrics that the job declares for the script.</summary>
     public ImmutableArray<Metric> OwnMetrics { get; init; } = [];
 
     /// <summary>Gives their sums over all patients; none if the hospitals did not compute them.</summary>
@@ -122,7 +122,7 @@ public sealed class EvaluateSubgroups : IAnalysis
             + "The intervals have no correction for the number of subgroups.");
         return found.Own is null
             ? result
-            : result.Explain("The subgroups take the values of the program's metrics in the order of patients.csv.");
+            : result.Explain("The subgroups take the values of the script's metrics in the order of patients.csv.");
     }
 
     // Sums can decide whether a target is a number, or yes or no.
@@ -185,7 +185,7 @@ public sealed class EvaluateSubgroups : IAnalysis
             at += patients.Length;
             if (totals[UnorderedAt] > 0 && !variable.IsOfHospitals)
                 planned = planned.Add([], [], new ChangeNote(
-                    $"The test leaves out the subgroup '{variable.Name}', because a program "
+                    $"The test leaves out the subgroup '{variable.Name}', because a script "
                     + "did not send its predictions and outcomes in the order of patients.csv. Do not shuffle these "
                     + "rows.", [variable.Name]));
             else

@@ -20,9 +20,9 @@ public static class EvaluationFaults
     public static readonly FaultNumber AurocRewardsHospitals = new(4091, ExitCode.Done);
 
     /// <summary>A warning in a result. The table <c>performance</c> lacks the estimates of a level, or a whole
-    /// subgroup. A level had fewer tested patients than the study's minimum-count, or a program did not keep the order
+    /// subgroup. A level had fewer tested patients than the study's minimum-count, or a script did not keep the order
     /// of its patients.</summary>
-    /// <remedy>Choose subgroups with larger levels, or test more patients. Let a program send its predictions in the
+    /// <remedy>Choose subgroups with larger levels, or test more patients. Let a script send its predictions in the
     /// order of <c>patients.csv</c>.</remedy>
     public static readonly FaultNumber SubgroupsChanged = new(4092, ExitCode.Done);
 

@@ -113,7 +113,7 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
 
 /// <summary>The finding of a <see cref="Evaluator"/>.</summary>
 /// <param name="Failures">The hospitals that could not apply the model.</param>
-/// <param name="OtherOutcomes">The hospitals whose program sent other outcomes than the target's.</param>
+/// <param name="OtherOutcomes">The hospitals whose script sent other outcomes than the target's.</param>
 [StatePart("evaluation-sums")]
 public sealed record EvaluationSums(double Patients, double Failures, double OtherOutcomes, double[] Histogram)
 {

@@ -6,7 +6,7 @@ using FedActors.Tables.Inputs;
 namespace FedActors.Statistics.Evaluation;
 
 /// <summary>A figure that judges a model. FedActors computes the metrics below from predictions. A job can declare
-/// further ones, which the hospitals' program computes for each patient.</summary>
+/// further ones, which the script computes for each patient.</summary>
 /// <param name="Name">As a job file writes it.</param>
 /// <param name="Minimum">No value is smaller.</param>
 /// <param name="Maximum">No value is larger.</param>

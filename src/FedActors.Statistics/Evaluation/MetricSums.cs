@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 
 //  The mean of a declared metric, from sums over hospitals
-//      A program gives one value for each held-out patient. Each value is rounded to a billionth of the metric's range.
+//      A script gives one value for each held-out patient. Each value is rounded to a billionth of the metric's range.
 //      The hospital adds these whole numbers and their squares, so the sums are exact in any order.
 //  Interval: Student's, for a mean over independent patients, cut to the metric's range.
-//  Layout:   five sums, each as three digits of 32 bits.
+//  Layout:   four sums, each as three digits of 32 bits.
 //  Error:    at most 5e-10 of the range.
 
 using MathNet.Numerics.Distributions;
@@ -16,7 +16,7 @@ namespace FedActors.Statistics.Evaluation;
 public sealed record MetricSums(Metric Metric, long Tested)
 {
     /// <summary>The counts that <see cref="Write"/> fills for one metric.</summary>
-    public const int Length = 5 * Digits;
+    public const int Length = 4 * Digits;
 
     private const int Digits = 3, DigitBits = 32;
     private const long Steps = 1_000_000_000;
@@ -29,9 +29,6 @@ public sealed record MetricSums(Metric Metric, long Tested)
 
     /// <summary>The patients who have a value.</summary>
     public long Patients { get; private init; }
-
-    // The patients whose program gave only their mean.
-    private long Averaged { get; init; }
 
     private Int128 Sum { get; init; }
 
@@ -48,14 +45,6 @@ public sealed record MetricSums(Metric Metric, long Tested)
             Sum = steps.Sum(),
             Squares = steps.Aggregate(Int128.Zero, (squares, step) => squares + step * step),
         };
-    }
-
-    /// <summary>For a program that gives only the mean over its patients. The mean then has no interval.</summary>
-    /// <inheritdoc cref="AddValues" path="/exception"/>
-    public static MetricSums AddMean(Metric metric, double mean, int patients)
-    {
-        var sums = AddValues(metric, [.. Enumerable.Repeat(mean, patients)]);
-        return sums with { Averaged = sums.Patients };
     }
 
     /// <summary>Whether two tests of the same patients have nearly the same mean.</summary>
@@ -77,8 +66,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
     /// <summary>Writes one hospital's sums of several metrics for a secure sum.</summary>
     public static void Write(IEnumerable<MetricSums> metrics, Span<double> answer)
     {
-        var numbers = metrics.SelectMany(
-            IEnumerable<Int128> (one) => [one.Tested, one.Patients, one.Averaged, one.Sum, one.Squares]);
+        var numbers = metrics.SelectMany(IEnumerable<Int128> (one) => [one.Tested, one.Patients, one.Sum, one.Squares]);
         numbers.SelectMany(Split).ToArray().CopyTo(answer);
     }
 
@@ -86,7 +74,6 @@ public sealed record MetricSums(Metric Metric, long Tested)
     public MetricSums Add(MetricSums other) => new(Metric, Tested + other.Tested)
     {
         Patients = Patients + other.Patients,
-        Averaged = Averaged + other.Averaged,
         Sum = Sum + other.Sum,
         Squares = Squares + other.Squares,
     };
@@ -101,7 +88,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
         var width = Metric.Maximum - Metric.Minimum;
         var mean = Metric.Minimum + width * ((double)Sum / ((double)Steps * Patients));
         var spread = Patients * Squares - Sum * Sum;
-        if (Averaged != 0 || Patients < 2 || spread < 0)
+        if (Patients < 2 || spread < 0)
             return new OwnMetric(Metric, mean, double.NaN, double.NaN, Patients);
         var error = Step * Math.Sqrt((double)spread / (Patients - 1)) / Patients;
         var reach = StudentT.InvCDF(0, 1, Patients - 1, 0.975) * error;
@@ -114,16 +101,15 @@ public sealed record MetricSums(Metric Metric, long Tested)
         var share = (value - metric.Minimum) / (metric.Maximum - metric.Minimum);
         if (share is < -Slack or > 1 + Slack)
             throw new FormatException($"A value of the metric '{metric.Name}' is outside the range of the job, "
-                + $"{metric.Minimum} to {metric.Maximum}. Limit the values in the program, or declare a wider range.");
+                + $"{metric.Minimum} to {metric.Maximum}. Limit the values in the script, or declare a wider range.");
         return (long)Math.Round(Steps * Math.Clamp(share, 0, 1));
     }
 
     private static MetricSums Restore(Metric metric, Int128[] sums) => new(metric, (long)sums[0])
     {
         Patients = (long)sums[1],
-        Averaged = (long)sums[2],
-        Sum = sums[3],
-        Squares = sums[4],
+        Sum = sums[2],
+        Squares = sums[3],
     };
 
     // The highest digit comes first.

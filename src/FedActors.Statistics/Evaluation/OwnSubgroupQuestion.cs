@@ -3,7 +3,7 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation;
 
-/// <summary>The <see cref="MetricSums"/> of a program's own metrics, once for each level of each subgroup.</summary>
+/// <summary>The <see cref="MetricSums"/> of a script's own metrics, once for each level of each subgroup.</summary>
 /// <param name="levels">For each variable: its levels without the small ones. Empty if it is left out.</param>
 internal sealed class OwnSubgroupQuestion(
     ImmutableArray<Metric> metrics, TestSubgroups subgroups, ImmutableArray<ImmutableArray<TestedLevel>> levels)
@@ -48,16 +48,13 @@ internal sealed class OwnSubgroupQuestion(
                         .Select(row => rows.PatientsOf(row.Index + 1) - 1).Distinct(),
                 ];
                 for (var metric = 0; metric < metrics.Length; metric++)
-                    yield return Add(rows, metric, members, variable.IsOfHospitals);
+                    yield return Add(rows, metric, members);
             }
         }
     }
 
-    // A program may send one mean for its hospital. No other subgroup can divide that.
-    private MetricSums Add(Predictions rows, int metric, int[] patients, bool isWholeHospital)
+    private MetricSums Add(Predictions rows, int metric, int[] patients)
     {
-        if (isWholeHospital && patients.Length > 0)
-            return rows.Own[metric];
         var values = rows.OwnValues[metric];
         if (values.Length == 0)
             return new MetricSums(metrics[metric], patients.Length);

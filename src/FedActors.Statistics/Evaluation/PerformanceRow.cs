@@ -18,7 +18,7 @@ namespace FedActors.Statistics.Evaluation;
 /// </param>
 /// <param name="ObservedRisk">The share of the group's cases that have the outcome, or the class.</param>
 /// <param name="Rmse">In the units of the target.</param>
-/// <param name="Own">Three columns for each metric that the hospitals' program computes: <c>dice.mean</c>,
+/// <param name="Own">Three columns for each metric that the script computes: <c>dice.mean</c>,
 /// <c>dice.low</c> and <c>dice.high</c>.</param>
 public sealed record PerformanceRow(
     string Subgroup, string Level, string Class, PublishedCount Patients, PublishedCount Events = default,

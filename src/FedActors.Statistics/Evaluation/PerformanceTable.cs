@@ -40,7 +40,7 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     public void AddSmall(string variable, string level) =>
         _rows.Add(new PerformanceRow(variable, level, Class: "", PublishedCount.Hidden));
 
-    /// <summary>Adds the metrics of a program to the row of a group. Without predictions, that row is new.</summary>
+    /// <summary>Adds the metrics of a script to the row of a group. Without predictions, that row is new.</summary>
     /// <param name="sums">One for each declared metric.</param>
     public void AddOwn(string variable, string level, IReadOnlyList<MetricSums> sums)
     {
@@ -55,7 +55,7 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
 
     public ResultTable Write()
     {
-        // The row of a class has none of the program's metrics.
+        // The row of a class has none of the script's metrics.
         var blank = _rows[0].Own.Select(figure => figure with { Value = double.NaN }).ToImmutableArray();
         return PerformanceRow.Table.Write(_rows.Select(row => row.Own.IsEmpty ? row with { Own = blank } : row));
     }

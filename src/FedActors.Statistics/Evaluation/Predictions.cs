@@ -43,18 +43,18 @@ public sealed record Predictions
     /// <summary>Answers for each case.</summary>
     public int Outputs => Truth.Kind is OutcomeKind.Class or OutcomeKind.Labels ? Truth.Classes : 1;
 
-    /// <summary>What a program measured itself: one entry for each metric that the job declares. Such a program need
+    /// <summary>What a script measured itself: one entry for each metric that the job declares. Such a script need
     /// not send predictions, and there are no cases then.</summary>
     public ImmutableArray<MetricSums> Own { get; init; } = [];
 
-    /// <summary>For each entry of <see cref="Own"/>: the value of each patient. Empty if the program sent one mean.
+    /// <summary>For each entry of <see cref="Own"/>: the value of each patient. Empty if the script sent none.
     /// </summary>
     public ImmutableArray<double[]> OwnValues { get; init; } = [];
 
-    /// <summary>How a program's outcomes fit the target's column. Metrics always use the program's outcomes.</summary>
+    /// <summary>How a script's outcomes fit the target's column. Metrics always use the script's outcomes.</summary>
     public OutcomeMatch Match { get; init; }
 
-    /// <summary>The names of the metrics that a program sent and that the job does not declare.</summary>
+    /// <summary>The names of the metrics that a script sent and that the job does not declare.</summary>
     public ImmutableArray<string> Undeclared { get; init; } = [];
 
     /// <summary>The predictions for the patients of all parts, one part after the other.</summary>
@@ -120,7 +120,7 @@ public sealed record Predictions
         return right / Outputs;
     }
 
-    /// <summary>Some of the cases, without what a program has measured itself.</summary>
+    /// <summary>Some of the cases, without what a script has measured itself.</summary>
     /// <param name="cases">Ascending.</param>
     public Predictions Select(int[] cases)
     {
@@ -138,7 +138,7 @@ public sealed record Predictions
     }
 }
 
-/// <summary>How the outcomes that a program sent compare with the target's column.</summary>
+/// <summary>How the outcomes that a script sent compare with the target's column.</summary>
 public enum OutcomeMatch
 {
     /// <summary>They are equal, row by row.</summary>

@@ -13,7 +13,7 @@ internal static class ScoreCheck
     private const int ManyComparisons = 1000;
 
     /// <summary>Checks the predictions of a finished model, and tells the hospital what it finds. This also covers
-    /// programs, whose inputs no other check knows.</summary>
+    /// scripts, whose inputs no other check knows.</summary>
     /// <param name="outcome">The name of the target; empty if the prediction has none.</param>
     /// <returns>Null unless the outcomes contradict the model.</returns>
     public static OwnFinding? Run(Predictions rows, JobPatients hospital, string outcome)

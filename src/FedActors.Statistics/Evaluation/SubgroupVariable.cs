@@ -42,7 +42,7 @@ public sealed class SubgroupVariable
     /// <param name="table">With the columns that the variable reads.</param>
     public int[] Assign(Predictions rows, Table table) => rows.Truth.Rows == 0 ? [] : Assign(rows.TableRows, table);
 
-    /// <summary>The same for some rows of the table. A program with its own metrics need not predict them.</summary>
+    /// <summary>The same for some rows of the table. A script with its own metrics need not predict them.</summary>
     public int[] Assign(ReadOnlyMemory<int> rows, Table table)
     {
         var read = Value.Bind(table);

@@ -6,7 +6,7 @@ using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Families;
 
-/// <summary>The families of regression that a program knows. No list names them, so a new class is all that a new
+/// <summary>The families of regression that a script knows. No list names them, so a new class is all that a new
 /// family needs.</summary>
 internal sealed class FamilyCatalog
 {

@@ -29,7 +29,7 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
 
     protected override bool AllowsNoise => true;
 
-    // The search for the families costs time at a program's start, so only a regression pays for it.
+    // The search for the families costs time at a script's start, so only a regression pays for it.
     private FamilyCatalog Families => _families ?? FamilyCatalog.BuiltIn;
 
     public override ImmutableArray<string> ListChoices(string key) => key == "family" ? Families.Names : [];

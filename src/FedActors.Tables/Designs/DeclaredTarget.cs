@@ -13,7 +13,7 @@ public static class DeclaredTarget
 {
     private const string Key = "job.target";
 
-    /// <summary>As <see cref="Bind"/>, for a program of the hospitals.</summary>
+    /// <summary>As <see cref="Bind"/>, for a script.</summary>
     /// <inheritdoc cref="Bind" path="/exception"/>
     public static TargetPlan BindProgram(TargetPlan target, DataDictionary dictionary)
     {
@@ -21,7 +21,7 @@ public static class DeclaredTarget
         if (columns.Find(column => column.Type == ColumnType.File) is { } files)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The target '{files.Name}' names files.",
-                Key, "Remove the target. A program gets all files. Declare its metrics in evaluation.metrics."));
+                Key, "Remove the target. A script gets all files. Declare its metrics in evaluation.metrics."));
         if (target.Kind == OutcomeKind.Labels)
         {
             columns.ForEach(RequireBoolean);
@@ -30,7 +30,7 @@ public static class DeclaredTarget
         target = Bind(target, dictionary);
         if (target.Kind != OutcomeKind.Real || target.Scale is not null)
             return target;
-        // The program predicts in the units of the column. Only the hospitals' counts need a scale.
+        // The script predicts in the units of the column. Only the hospitals' counts need a scale.
         var least = columns[0].Minimum ?? 0;
         var most = columns[0].Maximum ?? least;
         return target with { Centre = least / 2 + most / 2, Scale = most > least ? most / 2 - least / 2 : 1 };
@@ -46,7 +46,7 @@ public static class DeclaredTarget
             if (dictionary.Require(column, Key) is DerivedColumn { Spline: not null })
                 throw SettingFault.Forbid("target", $"'{column}' is a spline, which can only be a term");
         }
-        // Only a program learns several labels. ModelRules refuses them for every other model.
+        // Only a script learns several labels. ModelRules refuses them for every other model.
         if (target.Columns.IsEmpty || target.Kind == OutcomeKind.Labels)
             return target;
         foreach (var time in target.Columns.Remove(target.Name))

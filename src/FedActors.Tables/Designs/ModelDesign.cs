@@ -42,7 +42,7 @@ public sealed record ModelDesign(TargetPlan Target)
     /// are filled.</summary>
     public string? Formula { get; init; }
 
-    /// <summary>The columns and variables that the dot stands for. A program gets them as they are.</summary>
+    /// <summary>The columns and variables that the dot stands for. A script gets them as they are.</summary>
     public ImmutableArray<string> Inputs { get; init; } = [];
 
     /// <summary>The columns that the terms read. Empty before the job has its dictionary.</summary>
@@ -66,7 +66,7 @@ public sealed record ModelDesign(TargetPlan Target)
     /// <summary>Whether no sum may add or remove a term, because a network has been built for them.</summary>
     public bool HasFixedTerms { get; init; }
 
-    /// <summary>One for each column of the design matrix. Empty until they are decided, and for a program.</summary>
+    /// <summary>One for each column of the design matrix. Empty until they are decided, and for a script.</summary>
     public ImmutableArray<Feature> Features { get; init; } = [];
 
     /// <summary>Whether no sum must decide anything more.</summary>

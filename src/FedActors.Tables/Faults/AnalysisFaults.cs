@@ -72,12 +72,12 @@ public static class AnalysisFaults
     /// <remedy>Check that the result still answers your question, and report the change in your paper.</remedy>
     public static readonly FaultNumber InputsChanged = new(4034, ExitCode.Done);
 
-    /// <summary>The hospital's own training program cannot start: one of its files, its command or a GPU is missing. Or
-    /// the hospital starts the program itself, and it did not connect. Or the node file has had a fault since the
-    /// node's start.</summary>
-    /// <remedy>The message names what is missing. Check <c>node.hospital.trainers</c> in the hospital's node file, or
-    /// <c>job.data.trainer</c> in a simulation.</remedy>
-    public static readonly FaultNumber TrainerMissing = new(4050, ExitCode.BadInput);
+    /// <summary>A script ended or stalled before it called <c>fa.init</c>. It first starts in a folder without
+    /// patients, so its author gets its traceback. The same number appears if a command cannot apply a model that only
+    /// a script or PyTorch can apply.</summary>
+    /// <remedy>Correct the script, and amend the study. List each file that it needs in <c>job.model.files</c>. If a
+    /// package is missing, ask the hospital's operator to install it in the environment.</remedy>
+    public static readonly FaultNumber ScriptCannotStart = new(4050, ExitCode.BadInput);
 
     /// <summary>After scaling, the squares of an input or of the target add up to more than 2e39 or less than 4e-21. An
     /// exact sum cannot hold such a number, so the job ends.</summary>

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 
@@ -30,7 +32,7 @@ public sealed class PlanHashTests
             var value = property.GetValue(record);
             value ??= property.PropertyType == typeof(Definition) ? new Definition("", "") : null;
             var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
-            var isRecord = type.IsClass && type != typeof(string);
+            var isRecord = type.IsClass && type != typeof(string) && type != typeof(NetworkDescription);
             foreach (var change in isRecord ? ChangeEach(value!) : [new Change(property.Name, Alter(value, type))])
             {
                 var copy = record.GetType().GetMethod("<Clone>$")!.Invoke(record, null)!;
@@ -44,7 +46,7 @@ public sealed class PlanHashTests
     {
         JsonElement json => json,
         bool flag => !flag,
-        Enum name => Enum.GetValues(type).Cast<Enum>().First(other => !other.Equals(name)),
+        _ when type.IsEnum => Enum.GetValues(type).Cast<Enum>().First(other => !other.Equals(value)),
         TimeSpan time => time + TimeSpan.FromTicks(1),
         ImmutableArray<string> texts => texts.Add(""),
         ImmutableArray<DeclaredColumn> columns => columns.Add(new DeclaredColumn("x", ColumnType.Number)),
@@ -55,6 +57,7 @@ public sealed class PlanHashTests
         ImmutableArray<AttachedFile> files => files.Add(AttachedFile.Of("other", new byte[1])),
         _ when type == typeof(ImmutableArray<int>) => ImmutableArray.Create(77),
         _ when type == typeof(ImmutableArray<string>) => ImmutableArray.Create("other"),
+        _ when type == typeof(NetworkDescription) => new NetworkDescription("", [], [], OutcomeKind.Binary, 1),
         _ when type == typeof(Digest) => Digest.Of([77]),
         _ => Convert.ChangeType(77, type, null),
     };

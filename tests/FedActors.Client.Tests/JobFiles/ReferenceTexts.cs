@@ -34,9 +34,6 @@ internal static class ReferenceTexts
         #   query = "SELECT *, ward AS hospital FROM 'patients.csv'"
         #   # The expected SHA-256 of files.
         #   sha256 { "patients.csv" = "..." }
-        #   # For model.kind = external: the program that trains at each simulated hospital. The keys are those of
-        #   # node.hospital.trainers.
-        #   trainer { command = [python3, train.py] }
         #   # Texts for the report: its title, what label 1 means, what a row is, where the data come from.
         #   title = "Five hospitals learn to recognise malignant breast tumours"
         #   words { positive = malignant, plural = "malignant cases", case = biopsies }
@@ -59,16 +56,22 @@ internal static class ReferenceTexts
         [typeof(ModelSettings)] = """
             # torch only: the file that fedactors.write_network has written. It lies beside this file.
             # file = cnn.safetensors
-            # external only: the file with the weights that training starts from. It lies beside this file. The program
-            # writes it if it runs alone.
+            # script only: the Python file that starts, and the further files and folders that travel with the job.
+            # run = train.py
+            # files = [net.py, pretrained]
+            # script only: the file with the weights that training starts from. The script writes it if it runs alone.
             # start = start.safetensors
-            # external only: up to 64 numbers, booleans and short names. The script reads them as task.settings.
+            # script only: the folder of run, files and start. Left out: that of this file.
+            # folder = scripts
+            # script only: up to 64 numbers, booleans and short names. The script reads them as task.settings.
             # settings { learning-rate = 0.005, epochs = 2, optimizer = adam }
             """,
         [typeof(FinishedModelSettings)] = """
             # The model to test: the folder with the result of an earlier job. Give either this or prediction.
             # from = "../out/stroke"
-            # For the model of a program: values that replace those of the job that trained it.
+            # For the model of a script: the script that tests it, with the keys of a training. If from names a planned
+            # job, the default is that job's script.
+            # run = train.py
             # settings { batch-size = 8 }
             """,
     };

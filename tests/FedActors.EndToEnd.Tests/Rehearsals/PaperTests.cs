@@ -97,7 +97,7 @@ public sealed class PaperTests
     [Category(Needs.Programs)]
     public void A_hospitals_program_tests_a_finished_model_on_all_patients(string keys, string sent)
     {
-        Needs.RequireProgram(Needs.Python, "python3-numpy");
+        Needs.RequirePython("python3-numpy");
         using var job = new MadeUpJob();
         File.WriteAllText(job.PathOf("train.py"), $$"""
             import csv, fedactors as fa, numpy as np
@@ -112,15 +112,14 @@ public sealed class PaperTests
             Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
         var common = $$"""
             {{keys}}
-            data.trainer.command = ["{{Needs.Python}}", train.py]
             data.query = "SELECT hospital, age, sick FROM 'patients.csv'"
             """;
         File.WriteAllText(job.JobFile, $$"""
-            job { name = fit, training.rounds = 2, model { kind = external, trainer = own, start = start.safetensors }
+            job { name = fit, training.rounds = 2, model { kind = script, run = train.py, start = start.safetensors }
             {{common}} }
             """);
         File.WriteAllText(
-            job.PathOf("test.conf"), $"job {{ name = test, analysis = validate, model.from = fit, {common} }}");
+            job.PathOf("test.conf"), $"job {{ name = test, analysis = validate, model.from = fit, model.run = train.py, {common} }}");
         Succeed("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("fit"));
 
         Succeed("rehearse", job.PathOf("test.conf"), "--out", job.Out);

@@ -121,11 +121,10 @@ public sealed class RehearseTests
     public void A_network_of_eleven_million_weights_is_downloaded_once_and_exported_in_its_own_number_type()
     {
         const int Weights = 11_000_000;
-        Needs.RequireProgram(Needs.Python, "python3");
+        Needs.RequirePython("python3");
         using var job = new MadeUpJob($$"""
-            model { kind = external, trainer = large, start = start.safetensors }
+            model { kind = script, run = large.py, start = start.safetensors }
             training.rounds = 2
-            data.trainer.command = ["{{Needs.Python}}", large.py]
             """);
         File.WriteAllText(job.PathOf("large.py"), $$"""
             import numpy as np, fedactors as fa
@@ -164,7 +163,8 @@ public sealed class RehearseTests
     {
         using var job = WithProgram("crashes");
 
-        Assert.That(Rehearse(job, exitCode: 1), Does.Match("FA-8001  Node (berlin|milan|paris) .*ended with code 3"));
+        Assert.That(Rehearse(job, exitCode: 1),
+            Does.Contain("ended with code 3").And.Match("FA-4052  .*since .* failed.*failed in round 1"));
         Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);
     }
 
@@ -307,13 +307,12 @@ public sealed class RehearseTests
 
     private static MadeUpJob WithProgram(string manner)
     {
-        Needs.RequireProgram(Needs.Python, "python3");
+        Needs.RequirePython("python3");
         var job = new MadeUpJob($$"""
-            model { kind = external, trainer = adds, start = start.safetensors }
-            data.trainer.command = ["{{Needs.Python}}", trainer.py, {{manner}}]
+            model { kind = script, run = {{manner}}.py, start = start.safetensors }
             """);
-        File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py"),
-            job.PathOf("trainer.py"));
+        File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Data.Tests", "Scripts", "trainer.py"),
+            job.PathOf($"{manner}.py"));
         using var start = File.Create(job.PathOf("start.safetensors"));
         Safetensors.Write(start, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
             MemoryMarshal.AsBytes<double>([1, 2, 3, 4]));

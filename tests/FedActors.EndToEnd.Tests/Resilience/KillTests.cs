@@ -18,7 +18,6 @@ public sealed class KillTests : SharedNodes
 {
     private const string Berlin = "berlin";
     private const string Noise = "privacy { mode = patient-local, epsilon = 2, delta = 1e-6, spare = 10 }";
-    private const string Program = $"command = [{Needs.Python}, trainer.py, trains]";
 
     private static readonly double[] StartWeights = [1, 2, 3, 4];
 
@@ -80,9 +79,8 @@ public sealed class KillTests : SharedNodes
     {
         Needs.RequireProgram(Needs.Python, "python3");
         var job = await HoldAsync("program", $$"""
-            model { kind = external, trainer = adds, start = start.safetensors }
+            model { kind = script, run = trains.py, start = start.safetensors }
             secure-aggregation.range = 32
-            data { query = "SELECT 1", trainer { {{Program}} } }
             """);
         await job.AdvanceAsync();
 
@@ -117,13 +115,11 @@ public sealed class KillTests : SharedNodes
     protected override ProcessFederation CreateFederation()
     {
         var federation = new ProcessFederation();
-        var script = Path.Combine(Fedactors.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py");
-        var version = ProgramHash.Compute("trainer.py", File.ReadAllText(script));
-        var trainer = $"trainers.adds {{ {Program}, sha256 = [\"{version}\"] }}";
-        federation.Write("management.port = off", trainer, hasLedgers: true);
+        var script = Path.Combine(Fedactors.Root, "tests", "FedActors.Data.Tests", "Scripts", "trainer.py");
+        federation.Write("management.port = off", SmallFederation.PythonEnvironment, hasLedgers: true);
         foreach (var site in federation.Nodes)
         {
-            File.Copy(script, federation.Office.PathOf(site, "trainer.py"));
+            File.Copy(script, federation.Office.PathOf(site, "trains.py"));
             using var file = File.Create(federation.Office.PathOf(site, "start.safetensors"));
             Safetensors.Write(file, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
                 MemoryMarshal.AsBytes(StartWeights.AsSpan()));

@@ -55,8 +55,8 @@ public sealed class BrainTumourTests
 
     private string Run(string command, params string[] options)
     {
-        var path = $"{Path.GetDirectoryName(Needs.TorchPython)}:{Environment.GetEnvironmentVariable("PATH")}";
-        using var run = Fedactors.Start([("PATH", path)], [command, $"{Sample}/job.conf", "--out", _folder, .. options]);
+        using var run = Fedactors.Start(
+            [("FEDACTORS_PYTHON", Needs.TorchPython)], [command, $"{Sample}/job.conf", "--out", _folder, .. options]);
         var (exitCode, output, error) = run.Wait(Timeout);
         Assert.That(exitCode, Is.Zero, error);
         return output;

@@ -39,7 +39,7 @@ public class OnnxFileTests
     [TestCase("I(age > 60 & smokes) + I(!smokes | crp <= 3)")]
     [TestCase("ifelse(smokes, age, NA) + ifelse(age > 60, 'old', ifelse(smokes, 'at risk', NA))")]
     [TestCase("plogis((-0 * age)^-1) + I((50 - age)^3)")]
-    [TestCase("plogis(((age - 50) / pmax(age - 50, 0))^0.5)")]
+    [TestCase("crp + plogis(((age - 50) / pmax(age - 50, 0))^0.5)")]
     [TestCase("cut(age, c(45, 60, Inf)) + cut(breaks = c(0, 3, 6), x = crp, right = FALSE, include.lowest = TRUE)")]
     [TestCase("factor(grade) + factor(smokes) + factor(age > 60) + factor(smokes + (crp > 2))")]
     [TestCase("relevel(factor(ward), ref = 'C') + factor(grade, levels = c(3, 1))")]

@@ -56,7 +56,7 @@ public class ModelRulesTests
             OutcomeKind.Nothing => new TargetPlan(),
             _ => new TargetPlan { Column = "y" },
         };
-        var model = new ModelPlan(kind, []) { Trainer = "chest", Tensors = ["weight 1"] };
-        return Job with { Model = model.With(Job.Model.Design with { Target = target with { Kind = outcome } }) };
+        var model = new ModelPlan(kind, []) { Run = "chest.py", Tensors = ["weight 1"] };
+        return Job with { Job = Plans.Small().ForScript("chest", "weight 1").Bind().Job, Model = model.With(Job.Model.Design with { Target = target with { Kind = outcome } }) };
     }
 }

@@ -219,7 +219,7 @@ public sealed class NetworkTrainingTests
         {
             _patients = patients;
             Plan = Plans.Small(patients: total ?? patients.Sum(), algorithm: algorithm)
-                .ForProgram("network", [.. tensors ?? Tensors])
+                .ForScript("network", [.. tensors ?? Tensors])
                 .WithModel(model => model with { Numbers = ElementType.Float32 })
                 .WithSums(sums => sums with { RingBits = ringBits })
                 .Bind();

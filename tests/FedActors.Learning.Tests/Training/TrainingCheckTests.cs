@@ -56,16 +56,6 @@ public sealed class TrainingCheckTests
         Assert.That(Of([Rounds([0.69])[0] with { Failed = 1 }])!.Number, Is.EqualTo(TrainingFaults.TrainingRanAway));
 
     [Test]
-    public void A_warning_about_a_failed_program_names_the_program()
-    {
-        var job = Plans.Small().ForProgram("own", "weight 1").Bind();
-
-        var warnings = TrainingCheck.ListWarnings(job, [Rounds([0.69])[0] with { Failed = 1 }]);
-
-        Assert.That(warnings.First().What, Does.Contain("the training program failed"));
-    }
-
-    [Test]
     public void Updates_that_are_shortened_in_most_rounds_while_the_loss_falls_name_the_range_last()
     {
         var falling = Healthy["the breast tumour job"];
@@ -102,11 +92,11 @@ public sealed class TrainingCheckTests
     [Test]
     public void A_program_whose_loss_rises_gets_no_advice_about_the_learning_rate_of_the_job()
     {
-        var plan = Plans.Small().ForProgram("chest", "bias 1").Bind();
+        var plan = Plans.Small().ForScript("chest", "bias 1").Bind();
 
         var fault = TrainingCheck.ListWarnings(plan, Rounds([1, 2, 3, 4])).Single();
 
-        Assert.That($"{fault}", Does.Contain("FA-4030").And.Contain("program").And.Not.Contain("learning-rate"));
+        Assert.That($"{fault}", Does.Contain("FA-4030").And.Contain("script").And.Not.Contain("learning-rate"));
     }
 
     private static Fault? Of(RoundRecord[] rounds) =>

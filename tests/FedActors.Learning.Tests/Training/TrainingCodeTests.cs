@@ -55,7 +55,7 @@ public sealed class TrainingCodeTests
     [Test]
     public void The_hub_cannot_change_the_plan_of_a_program_by_the_size_of_its_cohort([Values(1, 0.5)] double share)
     {
-        var run = Plans.Small(fraction: share).ForProgram("script", "weight 4").Open(Plans.OnlyTraining);
+        var run = Plans.Small(fraction: share).ForScript("script", "weight 4").Open(Plans.OnlyTraining);
         var history = JobHistory.Begin(run, GlobalModel.None, members: 12);
         var cohorts = Enumerable.Range(3, (int)(12 * share) - 2).Select(size => MadeUpStudy.NameHospitals(size).Sort());
 

@@ -47,8 +47,4 @@ public class TrainingFaultsTests
         Assert.That(job.FindFaults(hospitals: 10).Select(fault => fault.Where),
             isFine ? Is.Empty : Is.EqualTo(["job.privacy.minimum-survivors"]));
     }
-
-    [Test]
-    public void A_hub_refuses_the_job_of_a_program_without_its_version() =>
-        Assert.That(Job.ForProgram("chest", "weight 4").FindFaults().Single().Where, Is.EqualTo("job.model.sha256"));
 }

@@ -6,7 +6,6 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Inputs;
 using FedActors.TestKit.Tables;
@@ -144,7 +143,7 @@ public sealed class TrainingNoiseTests
     public void A_script_cannot_train_with_noise()
     {
         var job = Shared.WithPrivacy(privacy => privacy with { SamplingRate = 1 })
-            .ForProgram("chest", "weight 4").WithModel(model => model with { Sha256 = $"{Digest.Of("files"u8)}" });
+            .ForScript("chest", "weight 4");
 
         Assert.That(() => job.Open(), Throws.TypeOf<FaultException>().With.Message.Contain("PyTorch network"));
     }

@@ -3,9 +3,12 @@ using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Node.Tests.Datasets;
@@ -14,10 +17,7 @@ namespace FedActors.Node.Tests.Datasets;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DatasetTests : IDisposable
 {
-    private const string AnyHash = "abababababababababababababababababababababababababababababababab";
-
-    private const string Program = "model { kind = external, trainer = script, tensors = [\"weight 1\"], "
-        + $"start = {AnyHash}, sha256 = {AnyHash} }}";
+    private const string Program = "model { kind = script, run = train.py, start = start.safetensors }";
 
     private const string Declared = """
         dictionary {
@@ -35,7 +35,7 @@ public sealed class DatasetTests : IDisposable
         File.WriteAllText(In("d.conf"), Declared);
         File.WriteAllText(In("node.conf"), """
             node {
-              role = hospital, data = state
+              role = hospital, data = state, hospital.environments.default.python = python3
               hospital.datasets {
                 ward { query = "FROM 'ward.csv'", dictionary = d.conf }
                 other { query = "SELECT range AS age, 'M' AS sex, true AS died FROM range(30)", dictionary = d.conf }
@@ -43,6 +43,9 @@ public sealed class DatasetTests : IDisposable
             }
             """);
         WritePatients(100);
+        File.WriteAllText(In("train.py"), "");
+        using var start = File.Create(In("start.safetensors"));
+        Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -133,10 +136,10 @@ public sealed class DatasetTests : IDisposable
     private IHospitalData Start() =>
         HospitalPatients.Load(HospitalNode.Read(In("node.conf")), HospitalTrainers.Load).Loaded.Data;
 
-    private static AnalysisRun Job(string keys)
+    private AnalysisRun Job(string keys)
     {
         var text = $"job {{ name = first, dataset = ward, target = died\n{Declared}\n{keys} }}";
-        var file = JobFile.Of(text, "job.conf", []);
+        var file = JobFile.Of(text, In("job.conf"), []);
         return file.Check(file.Read());
     }
 

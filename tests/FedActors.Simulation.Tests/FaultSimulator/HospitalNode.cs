@@ -94,7 +94,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
     public SimulatedConnection Connection { get; private set; } = null!;
 
     /// <summary>The number of programs that train now.</summary>
-    public int RunningPrograms => Root?.Children.OfType<Trainer>().Count(trainer => trainer.RunsProgram) ?? 0;
+    public int RunningScripts => Root?.Children.OfType<Trainer>().Count(trainer => trainer.RunsScript) ?? 0;
 
     public int OpenJobs => Root!.Children.OfType<Trainer>().Count();
 
@@ -237,7 +237,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
         private readonly StepExecutor _trainer = new(hospital._site, _ => { });
         private StepExecutor.Train? _task;
 
-        public bool RunsProgram => _task is { AsksOnly: false, HasVector: false, Round.Run.Limits.RunsProgram: true };
+        public bool RunsScript => _task is { AsksOnly: false, HasVector: false, Round.Run.Limits.RunsScript: true };
 
         protected override void Receive(object message, Mailbox? sender)
         {

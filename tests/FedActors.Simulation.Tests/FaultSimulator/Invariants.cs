@@ -88,7 +88,7 @@ internal sealed class Invariants(FaultSimulator world)
             Require(spent.Epsilon >= before.Epsilon && spent.Delta >= before.Delta, "Invariant 3: a ledger decreased.");
             Require(spent.Epsilon <= world.Scenario.Budget.Epsilon, "Invariant 3: a ledger is above its limit.");
             Require(hospital.Ledger.Ledger.Contradiction is null, "A ledger that was never restored is blocked.");
-            Require(hospital.RunningPrograms <= 1, "Two programs train at the same time.");
+            Require(hospital.RunningScripts <= 1, "Two programs train at the same time.");
             _spent[hospital.Id] = spent;
         }
         foreach (var (job, rounds) in _committed.Where(pair => !_released.ContainsKey(pair.Key)))

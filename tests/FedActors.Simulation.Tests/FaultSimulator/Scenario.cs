@@ -97,7 +97,7 @@ internal sealed record Scenario(
     public PrivacyBudget Budget { get; init; } = new(10, 1e-3);
 
     /// <summary>The longest time of one round's work at a hospital, in seconds. Each round takes at least half.</summary>
-    public Func<AnalysisRun, double> LongestWork { get; init; } = run => run.Limits.RunsProgram ? 8 : 0.6;
+    public Func<AnalysisRun, double> LongestWork { get; init; } = run => run.Limits.RunsScript ? 8 : 0.6;
 
     public static ImmutableArray<HospitalId> Name(int hospitals) => MadeUpStudy.NameHospitals(hospitals);
 
@@ -207,8 +207,7 @@ internal sealed record Scenario(
 
     // The vectors of the third program are too large for a message and for the journal.
     public static CompiledJob Program(string name) => Plan(name, rounds: 2)
-        .ForProgram("own", name == "program-3" ? "weight 17000" : "weight 5")
-        .WithModel(model => model with { Sha256 = $"{Digest.Of("program"u8)}" }).Compile();
+        .ForScript("own", name == "program-3" ? "weight 17000" : "weight 5").Compile();
 
     public static CompiledJob RequireAll(CompiledJob job, ImmutableArray<HospitalId> hospitals) =>
         job with { Terms = job.Terms with { Participation = job.Terms.Participation.NeedingAll(hospitals) } };

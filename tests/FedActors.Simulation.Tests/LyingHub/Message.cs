@@ -22,7 +22,8 @@ internal sealed record Message(string Kind, string Subject, object Content, Func
 
     public static IEnumerable<Message> ReadAll(Exchange exchange)
     {
-        if (exchange.Body.Length == 0)
+        // The list of files that the hub lacks can only choose among those that the person has just signed for.
+        if (exchange.Body.Length == 0 || exchange.Path.StartsWith("/files/", StringComparison.Ordinal))
             return [];
         if (exchange.Path.StartsWith("/models/", StringComparison.Ordinal))
             return [new Message(Model, exchange.Path, exchange.Body, bytes => (byte[])bytes)];

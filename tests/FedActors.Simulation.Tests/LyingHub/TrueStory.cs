@@ -90,7 +90,8 @@ public sealed class TrueStory : IAsyncDisposable
             "notebook write ~/files.json");
         Approve("one");
         Approve("two");
-        await PlayAsync(Ada, "study list", "study show one", "study show two --json");
+        Write("terms.json", """{ "study": "one", "job": { "inputs": ["x"], "target": "y" } }""");
+        await PlayAsync(Ada, "study list", "study show one", "study show two --json", "notebook terms ~/terms.json");
     }
 
     private async Task RunJobsAsync()

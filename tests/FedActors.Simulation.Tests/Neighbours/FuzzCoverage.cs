@@ -15,7 +15,7 @@ internal sealed partial class FuzzCoverage
         "any: privacy.mode = off",
         "train: patients-per-coefficient", "train: training.algorithm = newton", "train: training.algorithm = sum",
         "train: training.batch-size", "train: evaluation.keep = best", "train: evaluation.patience",
-        "train: model.kind = external", "train: model.trainer", "train: model.sha256", "train: model.tensors",
+        "train: model.kind = script",
         "train: model.statistics", "train: evaluation.metrics", "train: evaluation.validation",
         "train: model.kind = cox", "train: target.time", "train: target.event", "train: target.start",
         "train: times", "train: model.kind = torch", "train: model.environment", "validate: model.environment",
@@ -29,7 +29,7 @@ internal sealed partial class FuzzCoverage
         "regression: by-hospital = on", "regression: leave-one-hospital-out = on",
         "regression: patients-per-coefficient", "regression: propensity", "regression: mice",
         "survival: rmean",
-        "validate: thresholds", "validate: model.sha256", "validate: evaluation.minimum-patients",
+        "validate: thresholds", "validate: evaluation.minimum-patients",
         "validate: evaluation.metrics",
     ];
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Data.Programs;
 using FedActors.Learning;
 
 namespace FedActors.Simulation.Tests.Neighbours;

@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using FedActors.Core.VectorCodes;
-using FedActors.Learning.Algorithms;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
@@ -87,7 +86,7 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
     }
 
     public ValueTask<BatchLoss> TrainAsync(
-        FedAvg plan, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop) =>
+        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop) =>
         throw new NotSupportedException();
 
     public ValueTask DisposeAsync() => default;

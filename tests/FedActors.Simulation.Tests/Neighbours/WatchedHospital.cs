@@ -2,7 +2,7 @@ using System.Text.Json;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Data;
-using FedActors.Data.Programs;
+using FedActors.Data.Scripts;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
@@ -25,7 +25,7 @@ internal sealed class WatchedHospital : IHospitalData
         PrivacyLedgerFile.InMemory("ward", CompositionRule.Basic, DateTimeOffset.UnixEpoch);
 
     private readonly MemoryReleases _releases = new();
-    private readonly IHospitalData _data;
+    private readonly HospitalDatasets _data;
     private readonly Digest _snapshot;
     private readonly HospitalSite _site;
     private readonly StepExecutor _trainer;

@@ -48,14 +48,6 @@ public sealed class MetricSumsTests
     }
 
     [Test]
-    public void One_hospital_that_sends_only_its_mean_counts_by_its_patients_and_removes_the_interval()
-    {
-        var own = MetricSums.AddValues(Dice, [0.1, 0.3]).Add(MetricSums.AddMean(Dice, 0.6, patients: 6)).Estimate(1)!;
-
-        Assert.That((own.Mean, own.FindInterval()), Is.EqualTo((0.5, (Interval?)null)));
-    }
-
-    [Test]
     public void A_value_outside_the_range_is_refused_and_not_cut([Values(-0.01, 88, double.PositiveInfinity)] double value) =>
         Assert.That(() => MetricSums.AddValues(Dice, [value]), Throws.TypeOf<FormatException>());
 

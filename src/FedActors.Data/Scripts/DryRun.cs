@@ -1,0 +1,61 @@
+//  The first start of a script
+//      It starts in a new folder without patients, and is ended as soon as it calls fa.init.
+//  Privacy:  in the sandbox, this process can know nothing of any patient. So its author may read what it has printed.
+
+using FedActors.Data.Processes;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Data.Scripts;
+
+/// <summary>Finds out whether a script starts at this hospital.</summary>
+internal static class DryRun
+{
+    /// <summary>The folder of the dry run, in the trainer's folder. The path of its socket must stay short.</summary>
+    public const string Folder = "dry";
+
+    private const string PassedFile = "dry-run-passed";
+
+    /// <summary>Does nothing if the job has passed before.</summary>
+    /// <exception cref="HospitalFailedException">FA-4050: the script has ended or stalled before fa.init.</exception>
+    public static async Task RunAsync(ScriptJob job, ScriptSite site, ScriptFaults faults, CancellationToken stop)
+    {
+        var passed = Path.Combine(site.Folder, PassedFile);
+        if (File.Exists(passed))
+            return;
+        var empty = site with { Folder = Path.Combine(site.Folder, Folder) };
+        await WorkFolder.EndProcessesAsync(empty.Folder);
+        await Leftovers.RenewAsync(empty.Folder);
+        try
+        {
+            if (await StartAsync(job, empty, stop) is { } end)
+                throw new HospitalFailedException(faults.DescribeFailedStart(end, empty.Folder));
+        }
+        finally
+        {
+            await Leftovers.DeleteAsync(empty.Folder);
+        }
+        File.WriteAllBytes(passed, []);
+    }
+
+    // Returns how the script has failed; null if it has not.
+    private static async Task<string?> StartAsync(ScriptJob job, ScriptSite site, CancellationToken stop)
+    {
+        using var line = new ScriptLine(site.Folder);
+        var process = await ScriptProcess.StartAsync(job, site, stop);
+        var watch = new ProgressWatch(site.Environment.Timeout);
+        try
+        {
+            while (!line.HasGreeted && !process.HasExited && !watch.HasStalled)
+                await line.ChangedAsync(stop);
+            if (line.HasGreeted)
+                return null;
+            if (process.BrokenLimit is not null)
+                return "exceeded the limits of its environment";
+            return process.HasExited ? process.End : "stalled";
+        }
+        finally
+        {
+            await process.EndAsync(TimeSpan.Zero);
+        }
+    }
+}

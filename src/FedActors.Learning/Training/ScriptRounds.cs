@@ -1,0 +1,34 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>What the sums of a training show about the hospitals' scripts.</summary>
+/// <param name="FirstRestart">The first round in which a restarted script trained; 0 if there was none.</param>
+/// <param name="Unchanged">The rounds whose mean update was 0 in each weight.</param>
+[StatePart("script-rounds")]
+internal sealed record ScriptRounds(int FirstRestart, int[] Unchanged)
+{
+    public static ScriptRounds None { get; } = new(FirstRestart: 0, Unchanged: []);
+
+    /// <param name="sum">Its one count is that of the hospitals whose script was restarted.</param>
+    public ScriptRounds Add(int round, DecodedSum sum) => new(
+        FirstRestart == 0 && sum.Counts[0] > 0 ? round : FirstRestart,
+        sum.Mean.All(change => change == 0) ? [.. Unchanged, round] : Unchanged);
+
+    public JobResult AddWarnings(JobResult result)
+    {
+        if (FirstRestart > 0)
+            result = result.Warn(TrainingFaults.ScriptRemembers,
+                $"A hospital restarted the script between its rounds, first for round {FirstRestart}. It has lost what "
+                + "it kept in variables, such as an optimizer that it creates before its loop. The model is not "
+                + $"affected if a simulation of this job gives no warning {TrainingFaults.ScriptRemembers.Code()}.");
+        if (Unchanged.Length > 0)
+            result = result.Warn(TrainingFaults.NoWeightChanged,
+                $"These rounds changed no weight: {ShortList.Of(Unchanged.Select(round => $"{round}"))}. Check that "
+                + "the script takes steps with a learning rate above 0, and sends the trained weights.");
+        return result;
+    }
+}

@@ -1,0 +1,38 @@
+using FedActors.Data.Processes;
+
+namespace FedActors.Data.Tests.Scripts;
+
+public sealed class GpuLockTests
+{
+    [Test]
+    [CancelAfter(30_000)]
+    public async Task A_card_has_one_user_at_a_time(CancellationToken stop)
+    {
+        using var disk = new PatientFiles();
+        var pool = new GpuPool([0, 1, 2], disk.Folder);
+        var first = await GpuLock.TakeAsync(2, pool, stop);
+        using var second = await GpuLock.TakeAsync(1, pool, stop);
+        Assert.That((first.Visible, second.Visible), Is.EqualTo(("0,1", "2")));
+        var third = GpuLock.TakeAsync(1, pool, stop);
+        Assert.That(third.IsCompleted, Is.False);
+        first.Dispose();
+        using var taken = await third;
+        Assert.That(taken.Visible, Is.EqualTo("0"));
+    }
+
+    [Test]
+    [CancelAfter(30_000)]
+    public async Task A_container_with_only_card_2_calls_it_0_and_locks_it_for_the_whole_machine(CancellationToken stop)
+    {
+        using var disk = new PatientFiles();
+        foreach (var device in (string[])["nvidia2", "nvidiactl", "nvidia-uvm"])
+            await File.WriteAllTextAsync(Path.Combine(disk.Folder, device), "", stop);
+        var container = GpuPool.Find(devices: disk.Folder, locks: disk.Folder);
+
+        using var inside = await GpuLock.TakeAsync(1, container, stop);
+        using var outside = await GpuLock.TakeAsync(1, new GpuPool([2, 3], disk.Folder), stop);
+
+        Assert.That(container.Cards, Is.EqualTo([2]));
+        Assert.That((inside.Visible, outside.Visible), Is.EqualTo(("0", "1")));
+    }
+}
