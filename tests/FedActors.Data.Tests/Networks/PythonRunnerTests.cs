@@ -23,7 +23,7 @@ public sealed class PythonRunnerTests : IDisposable
             if message["type"] == "predict":
                 kept = b"x" * (400 << 20)
                 threading.Event().wait()
-            return {"block": 1}, b""
+            return {"block": 1, "sizes": [1, 1, 1]}, b""
 
         serve(handle)
         """;
@@ -64,7 +64,7 @@ public sealed class PythonRunnerTests : IDisposable
 
         await Assert.ThatAsync(
             async () => await runner.ComputeAsync(NetworkPass.Prediction, [0], new RowBlock(1, 1), [[0]], default),
-            Throws.TypeOf<FaultException>().With.Message.Contain("FA-4153").And.Message.Contain("more memory"));
+            Throws.InstanceOf<FaultException>().With.Message.Contain("FA-4153").And.Message.Contain("more memory"));
     }
 
     private PythonRunner Open()
