@@ -162,7 +162,7 @@ Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
 {
     Configuration = configuration,
     NoBuild = true,
-    Filter = "TwoWorldsTests|The_biopsies_reach|The_strokes_reach" + (HasArgument("features") ? "|The_images_reach" : ""),
+    Filter = "TwoWorldsTests|AccuracyPlots|DpAutoAccuracyTests" + (HasArgument("features") ? "" : "&Name!~The_images"),
     Loggers = { "console;verbosity=detailed" },
     ArgumentCustomization = ShowOutput,
     EnvironmentVariables = { ["FEDACTORS_WORLDS"] = "1000", ["FEDACTORS_FEATURES"] = Argument("features", "") },

@@ -80,7 +80,7 @@ class Result:
         """The content of ``result.json``."""
         self.tables: dict[str, pd.DataFrame] = {name: _frames.decode(one) for name, one in answer["tables"].items()}
         """Each table and curve, by the name of its CSV file. ``terms`` also has the odds or hazard ratios.
-        A simulated training also has ``comparison``: each hospital alone, federated and pooled."""
+        A simulated training also has ``comparison``: each hospital alone, federated, without noise and pooled."""
         self.warnings = [f"{warning['code']}: {warning['text']}" for warning in self.json["warnings"]]
         for warning in self.warnings:
             warnings.warn(warning, JobWarning, stacklevel=_find_caller())

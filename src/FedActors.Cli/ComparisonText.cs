@@ -77,10 +77,14 @@ internal static class ComparisonText
             if (summary.HasEnsemble)
                 AddRow(table, "Mean of the hospitals' predictions", summary.Ensemble);
         }
-        AddRow(table, "Federated model", summary.Federated, new Style(decoration: Decoration.Bold));
+        AddRow(table, summary.FederatedName, summary.Federated, new Style(decoration: Decoration.Bold));
+        if (summary.WithoutNoise is { } withoutNoise)
+            AddRow(table, "Federated model without noise", withoutNoise);
         if (summary.IsCompared)
             AddRow(table, "All data pooled in one place", summary.Pooled);
         console.Write(table);
+        if (NoiseVerdict.Describe(summary) is { } verdict)
+            console.WriteLine(verdict);
 
         void AddRow(Table table, string name, Metrics figures, Style? style = null) =>
             table.AddRow(columns.Select(column => column.Text(figures)).Prepend(name)

@@ -30,7 +30,7 @@ internal sealed class RoundProgress : IRunObserver
     private long _printed;
     private string? _unprinted;                                                 // the newest round, if it got no line
     private int _closed;
-    private bool _isExactFit;
+    private bool _isOpenEnded;
 
     private RoundProgress(Terminal terminal, LiveDisplayContext? live)
     {
@@ -54,9 +54,9 @@ internal sealed class RoundProgress : IRunObserver
         {
             _started = _terminal.Clock.GetTimestamp();
             _figure = header.Figure;
-            _isExactFit = header.IsExactFit;
+            _isOpenEnded = header.OpenEnd is not null;
             _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
-                + (_isExactFit ? "until convergence" : ResultText.Plural(header.Rounds, "round"));
+                + (header.OpenEnd ?? ResultText.Plural(header.Rounds, "round"));
             if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
                 _title += $", continuing after round {header.CommittedRounds:#,0}";
             if (_live is null)
@@ -71,17 +71,17 @@ internal sealed class RoundProgress : IRunObserver
         lock (_gate)
         {
             _closed++;
-            var round = _isExactFit ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
+            var round = _isOpenEnded ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
             var epsilon = line.Epsilon > 0 ? ResultText.Bound(line.Epsilon) : "none";
             var sent = ResultText.Bytes(line.BytesUp + line.BytesDown);
-            var left = _isExactFit ? "" : ResultText.Duration(TimeLeft(totalRounds - line.Round));
+            var left = _isOpenEnded ? "" : ResultText.Duration(TimeLeft(totalRounds - line.Round));
             if (_live is null)
             {
                 var figure = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
                 _unprinted = string.Create(CultureInfo.InvariantCulture,
                     $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; {Loss(line)}"
                     + $"{figure}epsilon {epsilon}, sent {sent}"
-                    + $"{(_isExactFit ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}");
+                    + $"{(_isOpenEnded ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}");
                 if (IsWorthALine(line, totalRounds))
                     PrintNewestRound();
                 return;

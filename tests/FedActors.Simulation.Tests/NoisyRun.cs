@@ -16,12 +16,11 @@ namespace FedActors.Simulation.Tests;
 internal class NoisyRun
 {
     private readonly ImmutableArray<HospitalId> _roster;
-    private readonly GlobalModel _start = GlobalModel.None;
 
     /// <summary>For a job that trains no model.</summary>
     public NoisyRun(OpenedJob job) : this(job.Run, job.Cohort, job.Cohort.Hospitals.ToDictionary(
         own => own.Hospital, ITrainer (own) => new TabularTrainer(own.Train, own.Test))) =>
-        _start = job.Start ?? GlobalModel.None;
+        Start = job.Start ?? GlobalModel.None;
 
     public NoisyRun(AnalysisRun run, Cohort cohort, Dictionary<HospitalId, ITrainer> trainers)
     {
@@ -33,6 +32,9 @@ internal class NoisyRun
     public ImmutableArray<JobPatients> Hospitals { get; set; }
 
     public AnalysisRun Run { get; }
+
+    /// <summary>The job's first weights, if it has any.</summary>
+    public GlobalModel Start { get; init; } = GlobalModel.None;
 
     /// <summary>The nominal patients of each hospital, as a multiple of its true ones.</summary>
     public double NominalFactor { get; init; } = 1;
@@ -73,7 +75,8 @@ internal class NoisyRun
     public async Task<Finished> RunAsync(ulong seed)
     {
         var random = new SeededSource(seed);
-        var state = Run.Start(_start);
+        var state = Run.Start(Start);
+        var trained = state.Weights;
         var rounds = new List<RoundRecord>();
         while (Run.NextStep(state) is not null)
         {
@@ -83,8 +86,10 @@ internal class NoisyRun
                 await Observe(asked, [.. sum.Mean.SkipLast(1).Select(mean => mean * sum.TotalWeight)]);
             state = Run.Update(round, sum);
             rounds.Add(round.Describe(new RoundId("job", rounds.Count + 1, 1), _roster, sum, state));
+            if (rounds[^1].Iteration > 0)
+                trained = state.Weights;
         }
-        return new Finished(Run.Finish(state, rounds, _roster), state, rounds);
+        return new Finished(Run.Finish(state, rounds, _roster), state, rounds) { Trained = trained };
     }
 
     private async Task<DecodedSum> AddAsync(RoundTask round, SeededSource random)
@@ -106,5 +111,9 @@ internal class NoisyRun
         return round.Code.Decode(sum.Words.ToArray(), Hospitals.Length)!;
     }
 
-    public sealed record Finished(JobResult Result, State State, List<RoundRecord> Rounds);
+    public sealed record Finished(JobResult Result, State State, List<RoundRecord> Rounds)
+    {
+        /// <summary>The model after the last round of training, before any recalibration.</summary>
+        public required GlobalModel Trained { get; init; }
+    }
 }

@@ -196,9 +196,26 @@ class _Export:
         used = {node for program in programs.values() for node in program.nodes}
         constants = {node.settings["name"]: tensor for node, tensor in self._constants.items() if node in used}
         description = {**description, "trained": list(self._trained), "tied": self._tied, "graphs": graphs}
+        if definition.outcome in ("binary", "class"):
+            description["intercepts"] = next(filter(self._shifts_logits, reversed(self._trained)), None)
         content = serialize(description, self._tensors | constants)
         Network(NetworkFile(io.BytesIO(content)))
         return content
+
+    @torch.no_grad()
+    def _shifts_logits(self, name: str) -> bool:
+        """Whether a tensor is added to the logits, as the bias of a last layer is. It then corrects the mean risk."""
+        tensor = self._trained[name]
+        if tensor.numel() != prod(self._definition.output_shape):
+            return False
+        row = self._definition.make_batch(1)
+        start = tensor.clone()
+        shift = torch.linspace(1, 2, tensor.numel())
+        before = self._definition.predict(*row).flatten().clone()
+        tensor += shift.view_as(tensor)
+        after = self._definition.predict(*row).flatten().clone()
+        tensor.copy_(start)
+        return not _differs(after - before, shift)
 
     def _compute_untraced(self) -> None:
         self._definition.predict(*self._definition.make_batch(1))

@@ -6,4 +6,8 @@ namespace FedActors.Learning.Algorithms;
 /// needs no tuning. DpAuto.md has the proof.</summary>
 [Setting("Gradient descent with differential privacy that needs no tuning: noisy sums choose its clip and its steps.")]
 [Caption("gradient descent that tunes itself")]
-public sealed record DpAuto() : TrainingAlgorithm(Rounds: 20);
+public sealed record DpAuto() : TrainingAlgorithm(Rounds: 100)
+{
+    /// <summary>It takes at least so many steps, unless the job allows fewer rounds.</summary>
+    public const int FewestSteps = 20;
+}

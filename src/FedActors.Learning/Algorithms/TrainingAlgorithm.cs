@@ -9,7 +9,7 @@ namespace FedActors.Learning.Algorithms;
 /// </summary>
 /// <param name="Rounds">The most rounds that improve the model.</param>
 [Setting("How the model is trained. Each algorithm has its own keys. Left out: newton for a regression without noise. "
-    + "With noise for patients: dp-auto, or dp-sgd for an mlp. Else fedavg. See docs/strategies.md.")]
+    + "With noise for patients: dp-auto. Else fedavg. See docs/strategies.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
 [JsonDerivedType(typeof(Newton), "newton")]
 [JsonDerivedType(typeof(DpAuto), "dp-auto")]
@@ -21,9 +21,9 @@ namespace FedActors.Learning.Algorithms;
 [JsonDerivedType(typeof(FedYogi), "fedyogi")]
 [JsonDerivedType(typeof(FedAdagrad), "fedadagrad")]
 public abstract record TrainingAlgorithm(
-    [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged, and 20 for "
-        + "dp-auto, and for torch without noise. Else 60, and 300 in mode patient-distributed.", IsAutomatic = true,
-        Minimum = 1, Maximum = 1_000_000)]
+    [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged; 100 for dp-auto, "
+        + "which takes fewer if the noise is large; 20 for torch without noise. Else 60, and 300 in mode "
+        + "patient-distributed.", IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     [property: Caption("Most rounds of training")]
     int Rounds)
 {
@@ -51,7 +51,7 @@ public abstract record TrainingAlgorithm(
     public static TrainingAlgorithm ChooseDefault(ModelKind model, PrivacyPlan privacy)
     {
         if (privacy.HasNoise)
-            return model == ModelKind.Mlp ? new DpSgd() : new DpAuto();
+            return new DpAuto();
         return ModelTraits.Of(model).HasHessian ? new Newton() : new FedAvg();
     }
 

@@ -113,7 +113,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
 
     private sealed record Metadata(
         int Format, ImmutableArray<ImageColumn> Images, ImageColumn? Mask, ImmutableArray<string> Terms, string Outcome,
-        int Outputs, ImmutableArray<string> Trained, Dictionary<string, NodeList?> Graphs)
+        int Outputs, ImmutableArray<string> Trained, Dictionary<string, NodeList?> Graphs, string? Intercepts = null)
     {
         public NetworkDescription Describe(Digest graph)
         {
@@ -129,6 +129,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
             return new NetworkDescription($"{graph}", Images, Terms, outcome, Outputs, Mask)
             {
                 Layers = LayerKinds.List(nodes.Select(node => node?.Op ?? "")),
+                Intercepts = Intercepts,
             };
         }
     }

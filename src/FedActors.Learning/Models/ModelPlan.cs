@@ -102,6 +102,21 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     /// <summary>Whether the node computes the model in its own process.</summary>
     public bool IsBuiltIn => !IsScript && !IsNetwork;
 
+    /// <summary>Whether the model is a regression, whose scores are linear in its inputs.</summary>
+    public bool IsLinear => IsBuiltIn && Kind != ModelKind.Mlp;
+
+    /// <summary>The place of the weights that are added to the logits, one for each output. Null unless the model
+    /// predicts risks and has such weights.</summary>
+    public Range? FindIntercepts()
+    {
+        if (IsScript || Outcome is not (OutcomeKind.Binary or OutcomeKind.Class))
+            return null;
+        if (Network is null)
+            return ^Math.Max(1, Classes.Length)..;
+        var tensor = Layout.Tensors.FirstOrDefault(one => one.Name == Network.Intercepts);
+        return tensor?.Length == Network.Outputs ? tensor.Offset..(tensor.Offset + tensor.Length) : null;
+    }
+
     /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A script
     /// prepares its inputs itself.</summary>
     public bool IsDecided => IsScript || Design.IsDecided;

@@ -45,6 +45,9 @@ public sealed record NetworkDescription(
     /// <summary>The stored numbers that do not train, without single constants.</summary>
     public long FrozenWeights { get; init; }
 
+    /// <summary>The trained tensor that is added to the logits of a classifier; null if it has none.</summary>
+    public string? Intercepts { get; init; }
+
     /// <summary>The images, and then the mask.</summary>
     public ImmutableArray<ImageColumn> Files => Mask is null ? Images : Images.Add(Mask);
 

@@ -8,9 +8,10 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Networks;
 
 /// <summary>A patient's gradient, and then her loss, which has a small fixed share of the clip.</summary>
-/// <param name="Clip">The clip of the sum.</param>
+/// <param name="Clip">The longest gradient.</param>
+/// <param name="Unit">The clip of the sum.</param>
 /// <param name="MaxLoss">Her loss is cut to the range from 0 to this.</param>
-internal sealed record GradientAndLoss(double Clip, double MaxLoss) : IPatientQuery
+internal sealed record GradientAndLoss(double Clip, double Unit, double MaxLoss) : IPatientQuery
 {
     /// <summary>The loss among the sums that the data officer reads of.</summary>
     public const string Sum = "the model's mean error on the training patients, with noise";
@@ -36,22 +37,23 @@ internal sealed record GradientAndLoss(double Clip, double MaxLoss) : IPatientQu
         patient.MoveNext();
         var gradient = patient.Current.Output[..^1];
         var loss = patient.Current.Output[^1];
-        var factor = Math.Min(1, GradientShare * Clip / TensorPrimitives.Norm(gradient));
+        var factor = Unit * Math.Min(1 / Clip, GradientShare / TensorPrimitives.Norm(gradient));
         TensorPrimitives.Multiply(gradient, factor, vector);
-        vector[^1] = double.IsFinite(loss) ? LossShare * Clip * Math.Clamp(2 * loss / MaxLoss - 1, -1, 1) : double.NaN;
+        vector[^1] = double.IsFinite(loss) ? LossShare * Unit * Math.Clamp(2 * loss / MaxLoss - 1, -1, 1) : double.NaN;
     }
 }
 
-/// <summary>Tests the predictions of a network. A patient is dropped if one of hers is not finite.</summary>
-internal sealed record NetworkTest(TestQuery Test) : IPatientQuery
+/// <summary>Gives a query the predictions of a network. A patient is dropped if one of hers is not finite.</summary>
+internal sealed record PredictionQuery(IPatientQuery Query) : IPatientQuery
 {
-    public int ScratchLength => Test.ScratchLength;
+    public int ScratchLength => Query.ScratchLength;
 
-    public static NetworkTest Create(NoisyTest test, int outputs) => new(test.CreateQuery(new GivenOutput(outputs)));
+    public static PredictionQuery Create(Func<IRowPredictor, IPatientQuery> createQuery, int outputs) =>
+        new(createQuery(new GivenOutput(outputs)));
 
     public void Write(PatientRows patient, Span<double> vector)
     {
-        Test.Write(patient, vector);
+        Query.Write(patient, vector);
         foreach (var row in patient)
             vector[0] += double.IsNaN(row.Output[0]) ? double.NaN : 0;
     }

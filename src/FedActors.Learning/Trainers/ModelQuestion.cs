@@ -28,20 +28,28 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     /// <summary>Asks how well these weights predict.</summary>
     public static ModelQuestion CreateTest(TrainingJob job, GlobalModel weights, NoisyTest test)
     {
-        if (job.Model.IsNetwork)
-            return new ModelQuestion(job, test.Length, () => NetworkTest.Create(test, job.Model.Layout.Outputs))
-            {
-                Call = new NetworkCall(NetworkPass.Prediction, () => job.ReadWeights(weights)),
-            };
-        return new ModelQuestion(job, test.Length, CreateQuery) { Tested = weights };
+        var question = CreateForPredictions(job, weights, test.Length, test.CreateQuery);
+        return job.Model.IsNetwork ? question : question with { Tested = weights };
+    }
 
-        IPatientQuery CreateQuery() => test.CreateQuery(new RowModel(job.Model, job.ReadWeights(weights)));
+    /// <summary>Asks a query that reads the predictions of these weights.</summary>
+    public static ModelQuestion CreateForPredictions(
+        TrainingJob job, GlobalModel weights, int length, Func<IRowPredictor, IPatientQuery> createQuery)
+    {
+        if (!job.Model.IsNetwork)
+            return new ModelQuestion(job, length, () => createQuery(new RowModel(job.Model, job.ReadWeights(weights))));
+        return new ModelQuestion(job, length, () => PredictionQuery.Create(createQuery, job.Model.Layout.Outputs))
+        {
+            Call = new NetworkCall(NetworkPass.Prediction, () => job.ReadWeights(weights)),
+        };
     }
 
     /// <summary>Asks for each patient's <see cref="GradientAndLoss"/> in a network.</summary>
-    public static ModelQuestion CreateNetworkStep(TrainingJob job, Func<double[]> weights, double clip)
+    /// <param name="clip">The longest gradient.</param>
+    /// <param name="unit">The length that such a gradient has in the sum.</param>
+    public static ModelQuestion CreateNetworkStep(TrainingJob job, Func<double[]> weights, double clip, double unit)
     {
-        var query = new GradientAndLoss(clip, GradientAndLoss.ChooseMaxLoss(job.Model));
+        var query = new GradientAndLoss(clip, unit, GradientAndLoss.ChooseMaxLoss(job.Model));
         return new ModelQuestion(job, job.StepLength, () => query) { Call = new(NetworkPass.Gradient, weights) };
     }
 

@@ -2,7 +2,6 @@ using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Algorithms;
-using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Trainers;
 
@@ -30,12 +29,12 @@ public sealed class TrainingBudget
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
-        var hasRisks = job.Model.IsBuiltIn && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var hasIntercepts = job.Model.FindIntercepts() is not null;
         // Two kinds of job release exactly their steps: one that names its noise multiplier, and one that lets the
         // hospitals apply no model at all.
         var mayApply = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
         var paysForMore = mayApply && privacy.Epsilon is not null;
-        var correctsRisks = hasRisks && (job.IsDpAuto || paysForMore);
+        var correctsRisks = hasIntercepts && (job.IsDpAuto || paysForMore);
         var needsCount = job.IsDpAuto || job.Model.IsNetwork || testShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;
@@ -53,7 +52,7 @@ public sealed class TrainingBudget
 
         // If patients stay held out, dp-auto gives the parts of their count to its steps.
         if (job.IsDpAuto)
-            PartsPerRound += (HeldOutCountParts + rounds - 1) / rounds;
+            PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / job.FewestRounds);
         var ofPreparation = job.IsDpAuto ? ToParts(LargestShare) : CountParts;
         Whole = new NoiseBudget(privacy)
         {

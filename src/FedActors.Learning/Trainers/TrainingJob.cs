@@ -183,6 +183,9 @@ public sealed record TrainingJob(
     /// <inheritdoc/>
     public int Rounds => Training.Rounds;
 
+    /// <summary>The rounds of training in any case. dp-auto takes more if the noise is small.</summary>
+    public int FewestRounds => IsDpAuto ? Math.Min(DpAuto.FewestSteps, Rounds) : Rounds;
+
     /// <inheritdoc/>
     public bool NeedsNominalPatients => HasNoise && Job.Settings.Patients == 0;
 
@@ -336,7 +339,7 @@ public sealed record TrainingJob(
         var budget = Budget!;
         var weights = Math.Max(1, StepLength);
         if (IsDpAuto)
-            return budget.PlanNoise(budget.PartsPerRound, weights, Training.Rounds);
+            return budget.PlanNoise(budget.PartsPerRound, weights, FewestRounds);
         var sharedBits = SecureAggregation.RingBits == 0 ? 32 : SecureAggregation.RingBits;
         return new StepNoise(budget.Whole, weights, SecureAggregation.WeightCap)
         {

@@ -6,12 +6,13 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Training;
 
 /// <summary>
-/// A job as one hospital would run it alone: without differential privacy, without rules for small counts, and without
+/// A job as one hospital would run it alone, or all of them together: without differential privacy, without rules for small counts, and without
 /// a minimum of patients. It has the inputs that the federation has decided. A regression gets its exact fit.
 /// </summary>
 public sealed class BaselineJob
@@ -42,6 +43,9 @@ public sealed class BaselineJob
     /// <summary>Whether each baseline standardises its inputs. <c>dp-auto</c> has only their declared ranges.</summary>
     public bool HasOwnScales { get; }
 
+    /// <summary>Whether hospitals that train together get the model of their pooled rows.</summary>
+    public bool IsExactFit => _job.IsExactFit;
+
     /// <summary>The steps of the analysis <c>train</c> that give the weights.</summary>
     /// <param name="rows">The number of training rows.</param>
     public AnalysisRun Open(int rows)
@@ -52,7 +56,8 @@ public sealed class BaselineJob
     }
 
     /// <summary>FedActors' own trainer of these patients. It tests on all test patients of the simulation.</summary>
-    public ITrainer CreateTrainer(HospitalData own, FederatedData all)
+    /// <param name="sample">The rows of all who train together.</param>
+    public ITrainer CreateTrainer(HospitalData own, FederatedData all, PatientTable sample)
     {
         if (_job is { IsExactFit: false, Evaluation.Selects: true })
             return new TabularTrainer(new HospitalRecords(own.Hospital, own.TrainRecords!, Records.All(all.TestRecords))
@@ -61,10 +66,25 @@ public sealed class BaselineJob
             });
         if (!HasOwnScales)
             return new TabularTrainer(own.Train, all.Test);
-        var (centres, scales) = MeasureColumns(own.Train);
+        var (centres, scales) = MeasureColumns(sample);
         return new TabularTrainer(Standardise(own.Train), Standardise(all.Test));
 
-        PatientTable Standardise(PatientTable rows) => rows.Rescale(centres, scales, weights: null, offsets: null);
+        PatientTable Standardise(PatientTable rows) =>
+            ScaleTarget(rows.Rescale(centres, scales, weights: null, offsets: null), all);
+    }
+
+    // Gradient steps need a number of about the size 1. All models get the same scale, so that they can be averaged.
+    private PatientTable ScaleTarget(PatientTable rows, FederatedData all)
+    {
+        if (_job.IsExactFit || _job.Model.Outcome != OutcomeKind.Real)
+            return rows;
+        double[] labels = [.. all.Hospitals.SelectMany(one => one.Train.Labels.ToArray())];
+        var centre = labels.Average();
+        var scale = labels.Min() == labels.Max() ? 1 : TensorPrimitives.StdDev<double>(labels);
+        var scaled = Array.ConvertAll(rows.Labels.ToArray(), label => (label - centre) / scale);
+        var outcomes = Outcomes.Real(scaled, rows.Outcomes.Unit * scale);
+        var patients = rows.UnitOfRow.IsEmpty ? null : rows.UnitOfRow.ToArray();
+        return new PatientTable(rows.FeatureNames, [.. rows.Values], outcomes, patients);
     }
 
     private static TrainingAlgorithm ChooseAlgorithm(TrainingJob federated)
@@ -72,7 +92,7 @@ public sealed class BaselineJob
         if (federated.Model.IsNetwork && federated.HasNoise)
             return new FedAvg().WithNetworkDefaults().SuitNetwork(federated.Model);
         if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
-            return federated.Training;
+            return federated.IsDpAuto ? new FedAvg().Suit(federated.Model) : federated.Training;
 
         // dp-auto has no penalty to share. This one is a prior that gives a score the deviation 2.
         var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;

@@ -12,14 +12,16 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Numerics;
+using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>Moves the intercepts of a built-in model of risks. The order of the patients stays as it is.</summary>
+/// <summary>Moves the intercepts of a model of risks. The order of the patients stays as it is.</summary>
 internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
 {
     // With these weights, a patient's vector has a length of at most 1.
@@ -47,9 +49,9 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
     {
         if (state.Sums >= Parts.Length)
             return null;
-        return job.Ask(state, "calibrate", Parts[state.Sums], job.CreateQuestion(state, Length, CreateQuery));
-
-        IPatientQuery CreateQuery() => new RiskErrors(new RowModel(job.Model, job.ReadWeights(state.Weights)));
+        var question = ModelQuestion.CreateForPredictions(
+            Fills.Complete(job, state), state.Weights, Length, model => new RiskErrors(model));
+        return job.Ask(state, "calibrate", Parts[state.Sums], question);
     }
 
     public State Update(State state, OpenSum sum)
@@ -57,7 +59,7 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
         var moves = FindMoves(sum);
         var model = state.Weights.As(job.Model.Layout);
         var weights = model.Parameters.ToArray();
-        var intercepts = weights.AsSpan(^job.Model.Layout.Outputs);
+        var intercepts = weights.AsSpan(job.Model.FindIntercepts()!.Value);
         for (var k = 0; k < intercepts.Length; k++)
             intercepts[k] += IsBinary ? moves[1] - moves[0] : moves[k];
         var uncertainty = Interval.Reach * state.Find<NoisyCounts>()!.Divide(sum).Noise / ErrorWeight;
@@ -67,6 +69,10 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
+        var classifies = job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        if (classifies && job.Model.IsNetwork && job.Model.FindIntercepts() is null)
+            return result.Warn(AnalysisFaults.NoiseCaveat, "Clipping often makes the risks too low or too high. They "
+                + "were not corrected, because the network's last layer has no bias that trains. Give it one.");
         if (state.Find<MeanRisk>() is not { } found)
             return result;
         return result.Explain("Two sums with noise have moved the intercept towards the observed risk of the training "
@@ -110,7 +116,7 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
         return curvature;
     }
 
-    private sealed record RiskErrors(RowModel Model) : IPatientQuery
+    private sealed record RiskErrors(IRowPredictor Model) : IPatientQuery
     {
         public int ScratchLength => Model.ScratchLength;
 

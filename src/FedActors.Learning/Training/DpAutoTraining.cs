@@ -7,18 +7,24 @@ using FedActors.Learning.TuningFree;
 namespace FedActors.Learning.Training;
 
 /// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See TuningFree/DpAuto.md.</summary>
-internal sealed class DpAutoTraining(TrainingJob job) : IAnalysis
+internal sealed class DpAutoTraining(TrainingJob job, Descent descent) : IAnalysis
 {
     public Disclosure Limits => field ??= job.Disclose(mostRounds: 0);
 
     public IJobModel Model => job;
 
     /// <summary>All parts of dp-auto after the count of the patients.</summary>
-    public static Sequence Compose(TrainingJob job) => job.Model.IsNetwork
-        ? new Sequence(new CountMissing(job), new DescendWithAdam(job), new DpAutoTraining(job))
-        : new Sequence(
-            new CountMissing(job), new LocateInputs(job), new Descend(job), new DpAutoTraining(job), new Recalibrate(
-                job));
+    public static IEnumerable<IAnalysis> ListParts(TrainingJob job)
+    {
+        yield return new CountMissing(job);
+        if (job.Model.IsBuiltIn)
+            yield return new LocateInputs(job);
+        Descent descent = job.Model.IsLinear ? new NesterovDescent(job) : new AdamDescent(job);
+        yield return descent;
+        yield return new DpAutoTraining(job, descent);
+        if (Recalibrate.Suits(job.Model))
+            yield return new Recalibrate(job);
+    }
 
     public Step? NextStep(State state) => null;
 
@@ -26,10 +32,9 @@ internal sealed class DpAutoTraining(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        var steps = job.Model.IsNetwork
-            ? $"It took {job.Rounds} steps of Adam on the noisy mean of all patients' clipped gradients."
-            : $"Noisy sums centred and scaled the inputs. Then {job.Rounds} steps followed, whose length depends on "
-                + "the budget. The model is the mean of the last ones.";
+        var preparation = job.Model.IsBuiltIn ? "Noisy sums centred and scaled the inputs. " : "";
+        var steps = $"{preparation}It took {descent.CountSteps(state)} steps on the noisy mean of all patients' clipped "
+            + "gradients. Their number and length follow from the budget. The model is the mean of the last ones.";
         var completed = Fills.Complete(job, state);
         return result.WithModel(completed).WithWeights(completed, state.Weights)
             .Explain($"The model was trained with dp-auto. {steps}")

@@ -1,7 +1,7 @@
 //  Whether the patients suffice for a training with noise
 //      If the whole budget paid for one mean gradient, its noise would have the length sqrt(weights) * noise /
 //      patients. A patient's own gradient has a length of at most 1, and the useful part of the mean is far shorter.
-//  Limits:   from the table in TuningFree/DpAuto.md. They are a rule of thumb. A rare outcome needs more patients.
+//  Limits:   from the tables in docs/accuracy.md. They are a rule of thumb. A rare outcome needs more patients.
 
 using FedActors.Learning.Trainers;
 
@@ -16,9 +16,9 @@ public enum Sufficiency { TooFew, Scarce, Enough }
 public sealed record PatientSupply(long Patients, int Weights, double NoiseLength)
 {
     private const double EnoughPerNoise = 30;
-    private const double FewestPerNoise = 5;
+    private const double FewestPerNoise = 2;
 
-    /// <summary>With so many patients, the model comes near one without noise.</summary>
+    /// <summary>With fewer patients, the model stays well below one without noise.</summary>
     public long Enough => RoundUp(EnoughPerNoise * NoiseLength);
 
     /// <summary>With fewer patients, even a strong signal is lost.</summary>
@@ -47,14 +47,14 @@ public sealed record PatientSupply(long Patients, int Weights, double NoiseLengt
     public string Describe()
     {
         var model = FormattableString.Invariant($"{Weights:#,0} weights with this noise");
-        var need = FormattableString.Invariant($"A model near one without noise needs about {Enough:#,0} patients.");
+        var need = FormattableString.Invariant($"A model near one without noise needs at least {Enough:#,0} patients.");
         return Verdict switch
         {
             Sufficiency.Enough => $"The patients suffice: they can train {model}. A rare outcome needs more.",
             Sufficiency.Scarce => $"The patients suffice only if the inputs predict the outcome very well: they are "
                 + $"few for {model}. {need}",
-            Sufficiency.TooFew => $"The patients do not suffice: they are too few for {model}. The model will "
-                + $"probably be useless. {need} Include more, train fewer weights, or raise privacy.epsilon.",
+            Sufficiency.TooFew => $"The patients do not suffice: they are too few for {model}. {need} "
+                + "Include more, train fewer weights, or raise privacy.epsilon.",
             _ => FormattableString.Invariant($"Fewer than {Fewest:#,0} patients do not suffice for {model}. {need}"),
         };
     }

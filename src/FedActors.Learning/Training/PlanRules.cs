@@ -55,9 +55,6 @@ public static class PlanRules
     {
         const string UseDpSgd = "set training.algorithm = dp-sgd";
         var privacy = job.Privacy;
-        if (job.Model.Kind == ModelKind.Mlp)
-            yield return Conflict("training.algorithm", "dp-auto trains regressions and PyTorch networks, but no mlp.",
-                $"Choose another model, or {UseDpSgd}.");
         if (privacy.NoiseMultiplier is not null)
             yield return Conflict("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
                 $"Give privacy.epsilon instead, or {UseDpSgd}.");

@@ -23,8 +23,9 @@ internal sealed record ScriptRounds(int FirstRestart, int[] Unchanged)
         if (FirstRestart > 0)
             result = result.Warn(TrainingFaults.ScriptRemembers,
                 $"A hospital restarted the script between its rounds, first for round {FirstRestart}. It has lost what "
-                + "it kept in variables, such as an optimizer that it creates before its loop. The model is not "
-                + $"affected if a simulation of this job gives no warning {TrainingFaults.ScriptRemembers.Code()}.");
+                + "it kept in variables, such as an optimizer that it creates before its loop. So the model can "
+                + "differ from that of an undisturbed run. A simulation repeats one round in a new process, and warns "
+                + $"with {TrainingFaults.ScriptRemembers.Code()} if its update differs.");
         if (Unchanged.Length > 0)
             result = result.Warn(TrainingFaults.NoWeightChanged,
                 $"These rounds changed no weight: {ShortList.Of(Unchanged.Select(round => $"{round}"))}. Check that "

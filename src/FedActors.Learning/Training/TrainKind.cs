@@ -18,7 +18,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     public override string Summary => "Trains a model that predicts a target, and tests it on held-out patients.";
 
-    public override int Revision => 2;
+    public override int Revision => 3;
 
     public override bool TrainsWeights => true;
 
@@ -71,7 +71,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             new Disclosure(0), (_, result) => CountCohort.AddFilter(job.Job, result).WithModel(job));
         yield return new CountHeldOut(job);
         yield return new CountWithNoise(job);
-        yield return job.IsDpAuto ? DpAutoTraining.Compose(job) : TrainingRounds.Alone(job);
+        yield return job.IsDpAuto ? new Sequence(DpAutoTraining.ListParts(job)) : TrainingRounds.Alone(job);
         yield return new CorrectMeanRisk(job);
         if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, _ => job);

@@ -27,7 +27,7 @@ public sealed class TrainableModel(TrainingJob plan)
 
     public ModelFacts Facts { get; } = plan.Facts;
 
-    public TrainingSchedule Schedule => new(plan.Training.Name, plan.Rounds, plan.IsExactFit);
+    public TrainingSchedule Schedule => new(plan.Training.Name, plan.Rounds, DescribeOpenEnd());
 
     /// <inheritdoc cref="TrainingJob.Patients"/>
     public long Patients => plan.Patients;
@@ -144,12 +144,15 @@ public sealed class TrainableModel(TrainingJob plan)
     public Fault? FindWarning(IReadOnlyList<RoundRecord> rounds) =>
         TrainingCheck.ListWarnings(plan, rounds).FirstOrDefault();
 
-    /// <summary>What the user should know about the noise before round 1.</summary>
-    public IEnumerable<string> ListNoiseWarnings(int hospitals) =>
-        plan.HasNoise ? TrainingCheck.ListNoiseWarnings(plan, hospitals) : [];
+    private string? DescribeOpenEnd()
+    {
+        if (plan.IsExactFit)
+            return "until convergence";
+        return plan.FewestRounds < plan.Rounds ? $"{plan.FewestRounds} to {plan.Rounds} rounds" : null;
+    }
 }
 
 /// <summary>How long a training takes.</summary>
 /// <param name="Algorithm">The name in the job file.</param>
-/// <param name="EndsAtConvergence">Whether <paramref name="LastRound"/> is only a limit.</param>
-public sealed record TrainingSchedule(string Algorithm, int LastRound, bool EndsAtConvergence);
+/// <param name="OpenEnd">Its length in words, if <paramref name="LastRound"/> is only a limit; else null.</param>
+public sealed record TrainingSchedule(string Algorithm, int LastRound, string? OpenEnd);

@@ -43,15 +43,6 @@ public static class TrainingCheck
         return warnings.OfType<Fault>();
     }
 
-    /// <summary>Warnings that need no round, one sentence each: the noise may be too large to learn anything. Empty
-    /// for a job without noise.</summary>
-    /// <param name="hospitals">Those invited to a round.</param>
-    public static IEnumerable<string> ListNoiseWarnings(TrainingJob job, int hospitals)
-    {
-        if (PatientSupply.Measure(job, hospitals) is { Verdict: Sufficiency.TooFew } supply)
-            yield return supply.Describe();
-    }
-
     private static Fault? CheckFailures(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
         var failures = rounds.Sum(round => round.Failed);

@@ -37,9 +37,11 @@ public static class TrainingReview
 
         foreach (var fault in TrainingCheck.ListWarnings(job, iterations))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
-        foreach (var warning in TrainingCheck.ListNoiseWarnings(job, RoundSummary.CountInvited(rounds)))
-            result = result.Warn(AnalysisFaults.NoiseCaveat, warning);
-        return result;
+        var supply = PatientSupply.Measure(job, RoundSummary.CountInvited(rounds));
+        if (supply?.Verdict != Sufficiency.TooFew || result.Metrics is not null)
+            return result;
+        return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals have not tested the model, and the patients were "
+            + $"very few for {supply.Weights:#,0} weights with this noise. Test the model before any use.");
     }
 
     private static JobResult WarnOfOtherCount(JobResult result, RoundRecord counted, List<string> trainers)

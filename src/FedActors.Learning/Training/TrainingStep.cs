@@ -55,7 +55,7 @@ public sealed record TrainingStep : Step
     public IQuestion AskForGradients(ReadOnlyMemory<double> point)
     {
         if (Job.Model.IsNetwork)
-            return ModelQuestion.CreateNetworkStep(Job, point.ToArray, Job.Privacy.Clip);
+            return ModelQuestion.CreateNetworkStep(Job, point.ToArray, Job.Privacy.Clip, unit: Job.Privacy.Clip);
         // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
         return new ModelQuestion(Job, Weights.Length,
             () => new GradientQuery(new RowModel(Job.Model, point.Span), AveragesRows: Job.Privacy.DerivesClip));

@@ -18,7 +18,7 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
     private const double Reach = PublicConstants.Reach;
 
     // For each kind of sum: the length of the noise that it aims at, and the largest share of the budget.
-    private static readonly SumAim Mean = new(Precision: 0.3, TrainingBudget.LargestShare);
+    private static readonly SumAim Mean = new(Precision: 0.3, TrainingBudget.LargestShare) { LeastShare = 0.02 };
     private static readonly SumAim Radius = new(Precision: 0.04, LargestShare: 0.02);
     private static readonly SumAim Spreads = new(Precision: 0.05, LargestShare: 0.05);
 

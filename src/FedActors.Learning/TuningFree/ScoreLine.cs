@@ -27,9 +27,9 @@ internal readonly record struct ScoreLine(double Slope, double Shift)
 
     /// <summary>Fits a line for log odds.</summary>
     /// <param name="counts">"No" in each range, then "yes".</param>
-    /// <param name="noNoise">The standard deviation of each count of "no".</param>
-    public static ScoreLine FitLogOdds(double[] counts, double width, double noNoise, double yesNoise) =>
-        Fit(counts, width, noNoise, yesNoise, (_, better) =>
+    /// <param name="noise">The standard deviation of each count.</param>
+    public static ScoreLine FitLogOdds(double[] counts, double width, double noise) =>
+        Fit(counts, width, noise, (_, better) =>
         {
             var share = 1 / (1 + PortableMath.Exp(-better));
             return new Expected(share, share * (1 - share), Variance: share * (1 - share));
@@ -40,12 +40,11 @@ internal readonly record struct ScoreLine(double Slope, double Shift)
     public static ScoreLine FitNumber(double[] counts, double width, double noise)
     {
         const double Unit = 0.5 / LargestResidual;
-        return Fit(counts, width, noise, noise,
+        return Fit(counts, width, noise,
             (score, better) => new Expected(0.5 + Unit * (better - score), Unit, Variance: Unit * Unit));
     }
 
-    private static ScoreLine Fit(
-        double[] counts, double width, double noNoise, double yesNoise, Func<double, double, Expected> expect)
+    private static ScoreLine Fit(double[] counts, double width, double noise, Func<double, double, Expected> expect)
     {
         var line = new ScoreLine(1, 0);
         for (var iteration = 0; iteration < Iterations; iteration++)
@@ -56,8 +55,8 @@ internal readonly record struct ScoreLine(double Slope, double Shift)
                 var score = (bin + 0.5 - Bins / 2) * width;
                 var (share, slope, variance) = expect(score, line.Slope * score + line.Shift);
                 var patients = counts[bin] + counts[Bins + bin];
-                var ofNo = share * noNoise;
-                var ofYes = (1 - share) * yesNoise;
+                var ofNo = share * noise;
+                var ofYes = (1 - share) * noise;
                 var weight = 1 / (ofNo * ofNo + ofYes * ofYes + Math.Max(0, patients) * variance);
                 equations.Add(score, patients * slope, counts[Bins + bin] - patients * share, weight);
             }

@@ -10,9 +10,12 @@ namespace FedActors.Learning.TuningFree;
 /// <param name="LargestShare">The most that the sum may take of the training's parts.</param>
 internal sealed record SumAim(double Precision, double LargestShare)
 {
+    /// <summary>So small a share hardly costs the steps anything.</summary>
+    public double LeastShare { get; init; } = 0.005;
+
     /// <param name="length">The numbers in the sum.</param>
     public int ChooseParts(TrainingJob job, State state, int length) =>
-        (int)Math.Clamp(CountNeeded(state, length), 1, job.Budget!.ToParts(LargestShare));
+        (int)Math.Clamp(CountNeeded(state, length), job.Budget!.ToParts(LeastShare), job.Budget.ToParts(LargestShare));
 
     /// <summary>Whether the largest share reaches the precision.</summary>
     /// <inheritdoc cref="ChooseParts"/>

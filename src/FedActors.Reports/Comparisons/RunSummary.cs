@@ -85,6 +85,10 @@ public sealed record RunSummary(
     /// <summary>The test at each hospital of models that were trained without it; null if nobody asked.</summary>
     public IReadOnlyList<UnseenHospital>? Unseen { get; init; }
 
+    /// <summary>The model that the hospitals would train together without noise. Null unless the job has noise, and
+    /// the run has a comparison.</summary>
+    public ComparedMetrics? WithoutNoise { get; init; }
+
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
     public string HeldOutText(CaseWords words) => Patients.HeldOut switch
     {
@@ -101,6 +105,10 @@ public sealed record RunSummary(
     [JsonIgnore]
     public bool HasEnsemble => Federated.Outcome != OutcomeKind.Nothing;
 
+    /// <summary>The name of <see cref="Federated"/> in a table.</summary>
+    [JsonIgnore]
+    public string FederatedName => WithoutNoise is null ? "Federated model" : "Federated model with noise";
+
     /// <summary>One sentence for each reason why models for the comparison are missing.</summary>
     public IEnumerable<string> NotCompared()
     {
@@ -113,6 +121,7 @@ public sealed record RunSummary(
         [
             .. Alone.ByHospital.Select(one => ($"{one.Hospital} alone", one.Failed)),
             ("the mean of the hospitals' predictions", HasEnsemble ? Ensemble.Failed : null),
+            ("the federated model without noise", WithoutNoise?.Failed),
             ("all data pooled", Pooled.Failed),
         ];
         foreach (var reason in models.Where(one => one.Failed is not null).GroupBy(one => one.Failed))

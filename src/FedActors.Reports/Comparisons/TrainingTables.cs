@@ -36,6 +36,8 @@ public static class TrainingTables
                 yield return new ComparedModel("ensemble", summary.Ensemble);
         }
         yield return new ComparedModel("federated", summary.Federated);
+        if (summary.WithoutNoise is { } withoutNoise)
+            yield return new ComparedModel("federated without noise", withoutNoise);
         if (summary.IsCompared)
             yield return new ComparedModel("pooled", summary.Pooled);
     }

@@ -67,7 +67,7 @@ internal static class JobStatusText
         if (job is not { Committed: { } committed, Since: { } since, Rounds: > 0 })
             return "";
         var each = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} a round" : "";
-        var ofAll = job.Exact ? "" : $" of {job.Rounds}";
+        var ofAll = job.Exact || job.Stage == "done" ? "" : $" of {job.Rounds}";
         if (job.Stage == "running" && committed < job.Rounds)
             return $"round {committed + 1}{ofAll} for {TimeText.WriteDuration((now - since).TotalSeconds)}{each}";
         return $"{committed}{ofAll} rounds{each}";

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
@@ -16,12 +17,15 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Comparisons;
 
-/// <summary>Runs a <see cref="BaselineJob"/> at each hospital alone, and at one hospital that has all patients. Each
-/// model is tested on all test patients. For survival, the pooled fit is stratified by hospital.</summary>
+/// <summary>Runs a <see cref="BaselineJob"/> at each hospital alone, and at one hospital that has all patients. For a
+/// job with noise, the hospitals also run it together. Each model is tested on all test patients. For survival, the
+/// pooled fit is stratified by hospital.</summary>
 /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
 public sealed class BaselineRuns(FederatedData data, TrainableModel model, double threshold = 0.5)
 {
     private readonly BaselineJob _job = new(model.Plan);
+
+    private bool HasNoise => model.Plan.HasNoise;
 
     private GlobalModel Start { get; init; } = GlobalModel.None;
 
@@ -47,25 +51,30 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
     /// <summary>Trains and tests all models. If a run gives no model, its metrics say why.</summary>
     public async Task<Baselines> RunAsync(CancellationToken cancel)
     {
-        // The pooled run takes the longest, so it starts first.
-        HospitalData[] hospitals = [Pool(), .. data.Hospitals];
-        var models = new Tested[hospitals.Length];
+        // The runs with all patients take the longest, so they start first. An exact fit is the same in both.
+        List<HospitalData[]> runs = [[Pool()], .. data.Hospitals.Select(one => new[] { one })];
+        if (HasNoise && !_job.IsExactFit)
+            runs.Insert(0, [.. data.Hospitals]);
+        var models = new Tested[runs.Count];
         var next = -1;
 
         // In the thread pool, the runs would hold up the federation. Scripts would compete, for example for a GPU.
         var threads = Enumerable.Range(0, OpenTrainer is null ? Environment.ProcessorCount : 1);
         await Task.WhenAll(threads.Select(
             _ => Task.Factory.StartNew(Work, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
-        var alone = data.Hospitals.Zip(models[1..], (hospital, own) => Baselines.Label(hospital, own.Metrics));
-        return new Baselines(models[0].Metrics, AloneSummary.Of([.. alone]), Average(models[1..]))
+        var own = models[^data.Hospitals.Length..];
+        var pooled = models[^(own.Length + 1)];
+        var alone = data.Hospitals.Zip(own, (hospital, tested) => Baselines.Label(hospital, tested.Metrics));
+        return new Baselines(pooled.Metrics, AloneSummary.Of([.. alone]), Average(own))
         {
-            PooledParameters = _job.HasOwnScales ? [] : models[0].Parameters,
+            PooledParameters = _job.HasOwnScales ? [] : pooled.Parameters,
+            WithoutNoise = HasNoise ? models[0].Metrics : null,
         };
 
         void Work()
         {
             while (Interlocked.Increment(ref next) is var at && at < models.Length)
-                models[at] = DirectRun.Wait(TryRunAsync(hospitals[at], cancel));
+                models[at] = DirectRun.Wait(TryRunAsync(runs[at], cancel));
         }
     }
 
@@ -76,26 +85,37 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
             ValidationRecords = Records.All(data.Hospitals.Select(one => one.ValidationRecords!)),
         };
 
-    internal async ValueTask<Tested> TryRunAsync(HospitalData own, CancellationToken cancel)
+    internal async ValueTask<Tested> TryRunAsync(HospitalData[] hospitals, CancellationToken cancel)
     {
+        var trainers = new List<ITrainer>();
         try
         {
-            await using var trainer = OpenTrainer?.Invoke(own) ?? _job.CreateTrainer(own, data);
-            var run = _job.Open(own.Train.Rows);
-            var patients = new ModelPatients(own.TrainRecords!, own.TestRecords!, trainer);
-            var state = DirectRun.Run(run, Start, new() { [own.Hospital] = patients }, cancel);
+            var sample = hospitals is [var only] ? only.Train : Pool().Train;
+            var patients = new Dictionary<HospitalId, IJobData>();
+            foreach (var own in hospitals)
+            {
+                trainers.Add(OpenTrainer?.Invoke(own) ?? _job.CreateTrainer(own, data, sample));
+                patients[own.Hospital] = new ModelPatients(own.TrainRecords!, own.TestRecords!, trainers[^1]);
+            }
+            var run = _job.Open(sample.Rows);
+            var state = DirectRun.Run(run, Start, patients, cancel);
             if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(DeniesFit) is { } warning)
                 return new Tested(Fail($"{warning}"));
 
             var weights = state.Weights.As(model.Facts.Layout);
-            await trainer.PrepareAsync(_job.Model, cancel);
-            var rows = await trainer.PredictAsync(weights.ParameterBytes(), cancel);
+            await trainers[0].PrepareAsync(_job.Model, cancel);
+            var rows = await trainers[0].PredictAsync(weights.ParameterBytes(), cancel);
             var metrics = ComparedMetrics.Of(rows, threshold) ?? Fail("The script measured nothing for this model.");
             return new Tested(metrics, rows) { Parameters = [.. weights.Parameters] };
         }
         catch (FaultException e)
         {
             return new Tested(Fail($"{e.Faults[0].Code}: {e.Faults[0].What}"));
+        }
+        finally
+        {
+            foreach (var trainer in trainers)
+                await trainer.DisposeAsync();
         }
     }
 
@@ -116,7 +136,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         foreach (var rows in all)
             TensorPrimitives.Add(mean, rows.Answers.Span, mean);
         TensorPrimitives.Divide(mean, all.Count, mean);
-        return ComparedMetrics.Of(data.Test.Pair(mean), threshold)!;
+        return ComparedMetrics.Of(new Predictions(mean, all[0].Truth) { Patients = data.Test.UnitOfRow }, threshold)!;
     }
 
     private ComparedMetrics Fail(string reason) => ComparedMetrics.Fail(data.Test.Rows, reason);

@@ -190,8 +190,7 @@ internal sealed class Comparison : IDisposable
     {
         if (_others is not null)
             return _others;
-        _observer.Note("The model is saved. "
-            + $"For the comparison, the simulation trains {_job.Data.Hospitals.Length + 1} other models.");
+        _observer.Note("The model is saved. For the comparison, the simulation now trains the other models.");
         return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
     }
 

@@ -29,8 +29,8 @@ public sealed record RunHeader(
     string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory,
     string Figure = "AUROC")
 {
-    /// <summary>Whether the job stops at convergence, so that <see cref="Rounds"/> is only a limit.</summary>
-    public bool IsExactFit { get; init; }
+    /// <summary>The length of the job in words, if <see cref="Rounds"/> is only a limit; else null.</summary>
+    public string? OpenEnd { get; init; }
 }
 
 /// <summary>A simulated job that is done. Its folder has its result and its report.</summary>

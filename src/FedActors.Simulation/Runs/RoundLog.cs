@@ -26,7 +26,7 @@ internal sealed class RoundLog(
     public int CommittedBefore { get; private set; }
 
     /// <summary>The notes that the user has got before round 1.</summary>
-    public HashSet<string> Told { get; } = [.. notes];
+    public ImmutableArray<string> Told => notes;
 
     public void Follow(FederationNews news)
     {
@@ -59,7 +59,7 @@ internal sealed class RoundLog(
         observer.Started(new RunHeader(job.Run.Job.ShortName, schedule.Algorithm, job.Opened.Roster.Length,
             schedule.LastRound, CommittedBefore, folder.Path, figure)
         {
-            IsExactFit = schedule.EndsAtConvergence,
+            OpenEnd = schedule.OpenEnd,
         });
         foreach (var note in notes.Concat(ListRemarks()))
             observer.Note(note);
@@ -74,8 +74,6 @@ internal sealed class RoundLog(
             yield return job.LeftOut;
         if (CommittedBefore == 0 && job.Run.Job.Terms.StartFrom is { } earlier)
             yield return $"Training starts from the model of {earlier}.";
-        foreach (var warning in job.Model.ListNoiseWarnings(job.Invited).Where(Told.Add))
-            yield return warning;
     }
 
     private void Add(RoundRecord record)

@@ -55,10 +55,11 @@ internal static class RunMetrics
             new HeldOutSummary(truth.Rows, truth.Labels.Count(1.0)),
             PeakMemoryMb(),
             modelRound,
-            StoppedEarly: !schedule.EndsAtConvergence && records.Length < schedule.LastRound,
+            StoppedEarly: schedule.OpenEnd is null && records.Length < schedule.LastRound,
             tests.Where(test => test.Round <= modelRound).MaxBy(test => test.Round))
         {
             Patients = CountAsTrained(PatientsOf(job, file.Design), job, model.Result),
+            WithoutNoise = baselines.WithoutNoise,
             ModelSha256 = model.Result.ModelSha256!,
             Threshold = job.Model.Facts.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0

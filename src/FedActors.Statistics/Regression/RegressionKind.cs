@@ -25,7 +25,7 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
     public override string Name => Key;
     public override string Summary => "Fits a formula exactly, as R does with pooled data, or with noise.";
 
-    public override int Revision => 2;
+    public override int Revision => 3;
 
     protected override bool AllowsNoise => true;
 

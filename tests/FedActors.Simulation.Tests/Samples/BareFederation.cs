@@ -41,7 +41,7 @@ internal static class BareFederation
     /// <summary>The parameters of the baseline that has these patients.</summary>
     public static double[] FitAlone(PatientTable patients, FederatedData data, TrainingJob job)
     {
-        var run = PlanBaselines(data, job).TryRunAsync(data.Hospitals[0] with { Train = patients }, default);
+        var run = PlanBaselines(data, job).TryRunAsync([data.Hospitals[0] with { Train = patients }], default);
         return [.. DirectRun.Wait(run).Parameters];
     }
 

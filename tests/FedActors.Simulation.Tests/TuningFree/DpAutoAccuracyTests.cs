@@ -1,15 +1,19 @@
 using FedActors.Statistics.Evaluation;
+using static FedActors.Simulation.Tests.TuningFree.AccuracyCases;
 
 namespace FedActors.Simulation.Tests.TuningFree;
 
 /// <summary>
-/// The means of ten runs on real patients, with five hospitals in every sum and no noisy test. The images need their
-/// features: FEDACTORS_FEATURES names a folder with <c>skin</c> and <c>xray</c>, each with <c>features.parquet</c> and
-/// <c>index.csv</c>. The Cake target <c>DpAuto</c> runs all cases.
+/// The means of five or ten runs of dp-auto. In each case, the recalibration must do no harm. Skin lesions and X-rays
+/// need their features: FEDACTORS_FEATURES names a folder with <c>skin</c> and <c>xray</c>, each with
+/// <c>features.parquet</c> and <c>index.csv</c>. The Cake target <c>DpAuto</c> runs all cases.
 /// </summary>
 public sealed class DpAutoAccuracyTests
 {
     private const int Runs = 10;
+
+    // Of a two-sided t-test at 5 %, for five runs.
+    private const double CriticalValue = 2.78;
 
     private const string XRays = """
         SELECT list.hospital, list.patient, list.split = 'test' AS held_out, list.label = 1 AS pneumonia, f.* EXCLUDE (file)
@@ -76,6 +80,75 @@ public sealed class DpAutoAccuracyTests
         Assert.That(high - low, Is.LessThan(0.25));
     }
 
+    [TestCase(1, 0.845)]
+    [TestCase(3, 0.885)]
+    [TestCase(8, 0.89)]
+    [Category("ManyRuns")]
+    [Category(Needs.SharedData)]
+    public async Task The_leukaemia_model_reaches_its_macro_AUROC(double epsilon, double least)
+    {
+        var federation = new NoisyFederation(Locate("leukaemia"), SharedFolder.Path("data/leukaemia"),
+            "privacy.mode=patient-distributed", $"privacy.epsilon={epsilon}", "evaluation.always-hold-out=on");
+
+        Assert.That(Tell(await TrainAsync(federation), run => run.Metrics.MacroAuroc!.Value), Is.AtLeast(least));
+    }
+
+    [TestCase(3, 0.84)]
+    [TestCase(8, 0.87)]
+    [Category("ManyRuns")]
+    [Category(Needs.SharedData)]
+    public async Task The_blood_cells_reach_their_accuracy(double epsilon, double least)
+    {
+        var runs = await TrainAsync(OpenBloodCells(epsilon), runs: 5);
+
+        Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(least));
+    }
+
+    [Test]
+    [Category("Slow")]
+    [Category(Needs.SharedData)]
+    public async Task Thirty_small_hospitals_reach_their_AUROC_at_epsilon_1()
+    {
+        var runs = await TrainAsync(OpenSmallHospitals(epsilon: 1), runs: 5);
+
+        Assert.That(Tell(runs, run => run.Metrics.Auroc!.Value), Is.AtLeast(0.785));
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task A_small_ReLU_network_reaches_its_AUROC_and_keeps_the_mean_risk()
+    {
+        using var cases = new AccuracyCases();
+
+        var runs = await TrainAsync(cases.OpenReluNetwork(), runs: 5);
+
+        Assert.That(Tell(runs, run => run.Metrics.Auroc!.Value), Is.AtLeast(0.74));
+        Assert.That(Tell(runs, run => run.Tested.Answers.ToArray().Average()), Is.InRange(0.08, 0.12));
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task Classes_that_resemble_each_other_reach_their_accuracy()
+    {
+        using var cases = new AccuracyCases();
+
+        var runs = await TrainAsync(cases.OpenSimilarClasses(), runs: 5);
+
+        Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(0.88));
+    }
+
+    [Test]
+    [Category("ManyRuns")]
+    [Category(Needs.SharedData)]
+    [Category(Needs.Programs)]
+    public async Task A_CNN_on_X_rays_reaches_its_AUROC_at_epsilon_2()
+    {
+        using var cases = new AccuracyCases();
+
+        await cases.WithXRaysAsync(epsilon: 2, async federation =>
+            Assert.That(Tell(await TrainAsync(federation, runs: 5), run => run.Metrics.Auroc!.Value), Is.AtLeast(0.88)));
+    }
+
     // The sample's README quotes these figures.
     [Test]
     [Category("Slow")]
@@ -99,8 +172,6 @@ public sealed class DpAutoAccuracyTests
         return file;
     }
 
-    private static string Locate(string sample) => Path.Combine(Checkout.Root, "samples", sample, "job.conf");
-
     private static NoisyFederation Open(string sample, string? data, double epsilon, params string[] settings) =>
         new(Locate(sample), data,
         [
@@ -110,9 +181,14 @@ public sealed class DpAutoAccuracyTests
 
     private static async Task<List<NoisyFederation.Outcome>> TrainAsync(NoisyFederation federation, int runs = Runs)
     {
-        var outcomes = new List<NoisyFederation.Outcome>();
-        for (var seed = 1; seed <= runs; seed++)
-            outcomes.Add(await federation.TrainAsync((ulong)seed));
+        var outcomes = await federation.TrainManyAsync(runs);
+        var before = outcomes.ConvertAll(run => Evaluator.Score(run.Uncalibrated).LogLoss!.Value);
+        var rises = outcomes.Zip(before, (run, loss) => run.Metrics.LogLoss!.Value - loss).ToList();
+        var mean = rises.Average();
+        var error = Math.Sqrt(rises.Sum(rise => (rise - mean) * (rise - mean)) / (runs - 1) / runs);
+        await TestContext.Out.WriteLineAsync(FormattableString.Invariant(
+            $"log loss {before.Average():0.0000}, {mean:+0.0000;-0.0000} ({error:0.0000}) by the recalibration"));
+        Assert.That(mean, Is.LessThan(CriticalValue * error), "The recalibration has raised the log loss.");
         return outcomes;
     }
 

@@ -1,3 +1,4 @@
+using FedActors.Learning.Algorithms;
 using FedActors.Learning.Export;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
@@ -67,6 +68,9 @@ public sealed class DpAutoTests
     [TestCase("logistic-regression", "died", "auroc", 0.01)]
     [TestCase("softmax", "ward", "log-loss", 0.03)]
     [TestCase("linear-regression", "weight", "rmse", 0.1)]
+    [TestCase("mlp", "died", "auroc", 0.015)]
+    [TestCase("mlp", "ward", "log-loss", 0.04)]
+    [TestCase("mlp", "weight", "rmse", 0.2)]
     public async Task With_only_an_epsilon_each_model_comes_near_the_pooled_one_and_its_test_agrees(
         string kind, string target, string name, double gap)
     {
@@ -206,7 +210,7 @@ public sealed class DpAutoTests
 
     [TestCase(3, Sufficiency.Enough)]
     [TestCase(0.04, Sufficiency.Scarce)]
-    [TestCase(0.004, Sufficiency.TooFew)]
+    [TestCase(0.001, Sufficiency.TooFew)]
     public void The_plan_says_whether_the_patients_suffice(double epsilon, Sufficiency verdict)
     {
         var run = Open("logistic-regression", "died", 1, $"privacy.epsilon={epsilon}", "privacy.delta=1e-4").Run;
@@ -223,7 +227,8 @@ public sealed class DpAutoTests
 
         var trained = await federation.TrainAsync((ulong)rounds);
 
-        Assert.That(trained.Rounds.Count(round => round.Iteration > 0), Is.EqualTo(rounds));
+        var expected = epsilon < 1 ? Math.Min(rounds, DpAuto.FewestSteps) : rounds;
+        Assert.That(trained.Rounds.Count(round => round.Iteration > 0), Is.EqualTo(expected));
         Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
     }
 

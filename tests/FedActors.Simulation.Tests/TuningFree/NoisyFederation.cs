@@ -1,4 +1,5 @@
 using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Simulation.Comparisons;
@@ -18,25 +19,47 @@ internal sealed class NoisyFederation : NoisyRun
     {
     }
 
-    private NoisyFederation(SimulatedJob job) : base(job.Run, job.Cohort, job.CreateTrainers()) => _job = job;
+    public NoisyFederation(SimulatedJob job)
+        : base(job.Run, job.Cohort, job.CreateTrainers(folder: "", log: _ => { }, warn: null))
+    {
+        _job = job;
+        Start = job.Start ?? GlobalModel.None;
+    }
+
+    /// <summary>The models without noise, on the same test patients.</summary>
+    public Task<Baselines> CompareAsync() => BaselineRuns.StartAsync(_job.Training!, threshold: 0.5, "", default);
 
     /// <summary>The exact fit of all training patients, on the same test patients.</summary>
     public Predictions PredictPooled()
     {
         var baselines = new BaselineRuns(_job.Data, _job.Training!.Model);
-        return DirectRun.Wait(baselines.TryRunAsync(baselines.Pool(), default)).Rows!;
+        return DirectRun.Wait(baselines.TryRunAsync([baselines.Pool()], default)).Rows!;
     }
 
     public async Task<Outcome> TrainAsync(ulong seed)
     {
-        var (result, state, rounds) = await RunAsync(seed);
-        var weights = state.Weights.As(_job.Plan.Model.Layout).Parameters;
-        var patients = _job.Training!.Refill(TrainedModel.ReadPlan(result).Design).Data.Test;
-        return new Outcome(result, ModelCatalog.Create(_job.Plan.Model).Predict(weights, patients), rounds);
+        var finished = await RunAsync(seed);
+        var training = _job.Training!.Refill(TrainedModel.ReadPlan(finished.Result).Design);
+        var tested = await PredictAsync(finished.State.Weights);
+        return new Outcome(finished.Result, tested, finished.Rounds, await PredictAsync(finished.Trained));
+
+        async Task<Predictions> PredictAsync(GlobalModel weights) =>
+            (await Trial.RunAsync(training, weights.As(_job.Plan.Model.Layout), folder: "", default)).All;
+    }
+
+    /// <summary>Runs with the seeds from 1 on.</summary>
+    public async Task<List<Outcome>> TrainManyAsync(int runs)
+    {
+        var outcomes = new List<Outcome>();
+        for (var seed = 1; seed <= runs; seed++)
+            outcomes.Add(await TrainAsync((ulong)seed));
+        return outcomes;
     }
 
     /// <param name="Tested">The final model's predictions for the test patients.</param>
-    public sealed record Outcome(JobResult Result, Predictions Tested, List<RoundRecord> Rounds)
+    /// <param name="Uncalibrated">The same before the recalibration.</param>
+    public sealed record Outcome(
+        JobResult Result, Predictions Tested, List<RoundRecord> Rounds, Predictions Uncalibrated)
     {
         public Metrics Metrics => Evaluator.Score(Tested);
 
