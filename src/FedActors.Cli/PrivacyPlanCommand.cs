@@ -61,7 +61,7 @@ internal static class PrivacyPlanCommand
         ["epsilon"] = forecast.Enforced.Epsilon,
         ["delta"] = forecast.Enforced.Delta,
         ["samplingRate"] = FindNoise(plan).Privacy.SamplingRate,
-        ["rounds"] = FindNoise(plan).Rounds,
+        ["rounds"] = CountRounds(plan),
         ["releases"] = FindNoise(plan).Budget.Releases,
         ["mostSums"] = plan.Limits.MostRounds,
         ["stepsPerRound"] = FindNoise(plan).SumsPerRound,
@@ -85,21 +85,26 @@ internal static class PrivacyPlanCommand
         ["meaning"] = forecast.Meaning,
     };
 
+    private static long CountRounds(AnalysisRun plan) =>
+        TrainableModel.Find(plan.Model)?.Schedule.LastRound ?? FindNoise(plan).Rounds;
+
     private static void Print(TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast)
     {
         string Text(double value) => NumberText.Of(value, 4);
         void Line(string name, string value) => output.WriteLine($"{name,-22}{value}");
 
+        var openEnd = TrainableModel.Find(plan.Model)?.Schedule.OpenEnd;
         Line("job",
-            $"{plan.Job.Name}, {Plural(FindNoise(plan).Rounds, "round")} and "
+            $"{plan.Job.Name}, {openEnd ?? Plural(CountRounds(plan), "round")} and "
                 + $"{plan.Outline.SpareReleases} spare, "
                 + $"{Plural(FindNoise(plan).SumsPerRound, "noisy sum")} each");
-        if (plan.Limits.MostRounds - FindNoise(plan).Rounds is > 0 and var others)
+        if (plan.Limits.MostRounds - CountRounds(plan) is > 0 and var others)
             Line("other sums", $"at most {others}, within the same epsilon");
         Line("mode", Names.Of(plan.Job.Privacy.Mode));
         Line("protects", $"{Unit}, added or removed");
+        var atLeast = openEnd is null ? "" : "at least ";
         Line("noise",
-            $"{Text(forecast.NoiseMultiplier)} times the clip of "
+            $"{atLeast}{Text(forecast.NoiseMultiplier)} times the clip of "
                 + $"{Text(FindNoise(plan).Privacy.Clip)}, "
                 + $"at a sampling rate of {Text(FindNoise(plan).Privacy.SamplingRate)}");
         Line("epsilon",

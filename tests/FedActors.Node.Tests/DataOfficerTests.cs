@@ -514,7 +514,7 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That(facts.Single(fact => fact.Name == "job").Text,
             Is.EqualTo("Compares survival. Curves: survival (time “x”, event “y”), without terms. Times: 5. "
-                + "Revision of the analysis: 2."));
+                + "Revision of the analysis: 3."));
     }
 
     [Test]

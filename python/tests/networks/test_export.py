@@ -235,6 +235,18 @@ class OrdinaryNetworks(Case):
 
 
 class Files(Case):
+    def test_the_intercepts_are_the_tensor_that_is_added_to_the_logits(self):
+        for intercepts, net in [
+            ("2.bias", nn.Sequential(nn.Linear(3, 2), nn.ReLU(), nn.Linear(2, 2))),
+            ("layers.0.bias", Net(lambda x, a, b: a(x) + b(x).tanh(), nn.Linear(3, 2), nn.Linear(3, 2))),
+            (None, nn.Sequential(nn.Linear(3, 2), nn.Linear(2, 2, bias=False))),
+        ]:
+            file = NetworkFile(io.BytesIO(write(net, [], 3, "class", classes=2)))
+
+            self.assertEqual(file.description["intercepts"], intercepts)
+            for name, tensor in net.state_dict().items():
+                self.assertTrue(torch.equal(file.read(name), tensor))
+
     def test_pytorch_loads_tied_weights_and_buffers_strictly(self):
         import safetensors.torch
         net = nn.Sequential(nn.Linear(3, 3), nn.BatchNorm1d(3), nn.Linear(3, 3), nn.Linear(3, 1))

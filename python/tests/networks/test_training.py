@@ -73,11 +73,31 @@ class TrainingTests(unittest.TestCase):
         fit = fa.simulation(frame, files="scans").train("sick", model=self.cnn, inputs=[IMAGE], privacy=PRIVACY)
 
         self.assert_compared(fit, "auroc", 0.9)
+        self.assertIn("federated without noise", fit.tables["comparison"].model.tolist())
+        self.assertIn("better alone than the private model", str(fit.summary()))
         self.assertIn("1 patient is left out", self.progress.getvalue())
         self.cnn.load_state_dict(fit.state_dict())
         Path("scans").rename("others")
         own = self.cnn(torch.from_numpy(fa.read_image("others/1.png", IMAGE))[None]).sigmoid().item()
         assert_allclose(fit.predict(frame[["file"]][:2], files="others"), [np.nan, own], atol=1e-5)
+
+    def test_the_exported_weights_of_a_private_network_have_the_mean_risk_of_a_rare_outcome(self):
+        random = np.random.default_rng(1)
+        frame = pd.DataFrame({"hospital": np.arange(3000) % 3, "age": random.uniform(-1.5, 1.5, 3000)})
+        frame["died"] = random.logistic(size=3000) < frame.age - 2.5
+        # Such large gradients are all clipped, so the steps alone leave the risks far too low.
+        net = nn.Sequential(nn.Linear(1, 256), nn.Softplus(), nn.Linear(256, 1))
+        dictionary = {"age": {"type": "number", "minimum": -2, "maximum": 20}, "died": {"type": "boolean"}}
+        study = fa.simulation(frame, dictionary=dictionary)
+
+        fit = study.train("died", model=net, inputs=["age"], privacy=PRIVACY, training={"rounds": 20})
+
+        net.load_state_dict(fit.state_dict())
+        [age] = json.loads((fit.folder / "model.json").read_text())["features"]
+        risks = net(torch.tensor((frame[["age"]].values - age["centre"]) / age["scale"]).float()).sigmoid()
+        assert_allclose(risks.mean().item(), frame.died.mean(), rtol=0.3)
+        assert_allclose(risks.detach()[:5, 0], fit.predict(frame[:5]), atol=1e-5)
+        assert_allclose([age["centre"], 0.6 * age["scale"]], [0, 0.75], atol=0.2)
 
     def test_a_mask_is_learnt_validated_and_predicted(self):
         frame = draw_patients(Path("scans"), 120)

@@ -62,7 +62,7 @@ public sealed class EvaluateWithNoise(TrainingJob job)
         if (!TestFollows.Read(state))
             return null;
         var test = Plan(job, state);
-        var question = ModelQuestion.CreateTest(Fills.Complete(job, state), state.Weights, test);
+        var question = ModelQuestion.CreateTest(FoundFeatures.Complete(job, state), state.Weights, test);
         return job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
     }
 

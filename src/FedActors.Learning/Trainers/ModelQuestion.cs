@@ -93,7 +93,7 @@ internal static class PrivateSteps
     {
         /// <summary>A question about the model's rows, with the fills that the job's sums have found.</summary>
         public ModelQuestion CreateQuestion(State state, int length, Func<IPatientQuery> query) =>
-            new(Fills.Complete(job, state), length, query);
+            new(FoundFeatures.Complete(job, state), length, query);
 
         /// <summary>A sum in which each patient's vector is clipped to the length 1.</summary>
         /// <param name="parts">Its share of the job's budget.</param>
@@ -101,7 +101,7 @@ internal static class PrivateSteps
         public SumStep Ask(State state, string name, int parts, IQuestion question, PatientSets? sets = null) =>
             new(name, job.Job, question, job.Budget!.PlanNoise(parts, question.Length))
             {
-                Model = Fills.Complete(job, state),
+                Model = FoundFeatures.Complete(job, state),
                 Sets = sets ?? TestFollows.ChooseTraining(job, state),
             };
     }

@@ -13,6 +13,9 @@ public sealed class TrainingBudget
     /// any of them.</summary>
     public const double LargestShare = 0.1;
 
+    /// <summary>The correction of the mean risk needs a number for each pair of classes, so it takes no more.</summary>
+    public const int MostCorrectedClasses = 100;
+
     // With fewer parts, a small sum could not get a small share.
     private const int FewestParts = 200;
     private const int PartsPerStep = 10;
@@ -29,12 +32,12 @@ public sealed class TrainingBudget
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
-        var hasIntercepts = job.Model.FindIntercepts() is not null;
+        var canCorrect = job.Model.FindIntercepts() is not null && job.Model.Classes.Length <= MostCorrectedClasses;
         // Two kinds of job release exactly their steps: one that names its noise multiplier, and one that lets the
         // hospitals apply no model at all.
         var mayApply = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
         var paysForMore = mayApply && privacy.Epsilon is not null;
-        var correctsRisks = hasIntercepts && (job.IsDpAuto || paysForMore);
+        var correctsRisks = canCorrect && (job.IsDpAuto || paysForMore);
         var needsCount = job.IsDpAuto || job.Model.IsNetwork || testShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;

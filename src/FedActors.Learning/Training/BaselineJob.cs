@@ -17,6 +17,8 @@ namespace FedActors.Learning.Training;
 /// </summary>
 public sealed class BaselineJob
 {
+    private const int RoundsOfWideFit = 80;
+
     private readonly TrainingJob _job;
     private readonly CompiledJob _compiled;
     private AnalysisRun? _exactFit;                                             // the same for all patients
@@ -34,6 +36,7 @@ public sealed class BaselineJob
         var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
         _job = new TrainingJob(context, federated.Model, ChooseAlgorithm(federated), evaluation);
         _compiled = context.Compile();
+        MayStopEarly = IsWide(federated);
         HasOwnScales = federated.IsDpAuto && federated.Model.IsBuiltIn;
     }
 
@@ -42,6 +45,9 @@ public sealed class BaselineJob
 
     /// <summary>Whether each baseline standardises its inputs. <c>dp-auto</c> has only their declared ranges.</summary>
     public bool HasOwnScales { get; }
+
+    /// <summary>Whether a fit counts although it has not converged.</summary>
+    public bool MayStopEarly { get; }
 
     /// <summary>Whether hospitals that train together get the model of their pooled rows.</summary>
     public bool IsExactFit => _job.IsExactFit;
@@ -96,8 +102,12 @@ public sealed class BaselineJob
 
         // dp-auto has no penalty to share. This one is a prior that gives a score the deviation 2.
         var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;
-        return new Newton { L2 = penalty, Rounds = 10 * Newton.UsualRounds };
+        return new Newton { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * Newton.UsualRounds };
     }
+
+    // With dp-auto's strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.
+    private static bool IsWide(TrainingJob federated) =>
+        federated.IsDpAuto && federated.Model.Layout.Length > Derivatives.MostForHessian;
 
     // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.
     private static ColumnScales MeasureColumns(PatientTable rows)

@@ -50,7 +50,7 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
         if (state.Sums >= Parts.Length)
             return null;
         var question = ModelQuestion.CreateForPredictions(
-            Fills.Complete(job, state), state.Weights, Length, model => new RiskErrors(model));
+            FoundFeatures.Complete(job, state), state.Weights, Length, model => new RiskErrors(model));
         return job.Ask(state, "calibrate", Parts[state.Sums], question);
     }
 
@@ -69,15 +69,23 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        var classifies = job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
-        if (classifies && job.Model.IsNetwork && job.Model.FindIntercepts() is null)
-            return result.Warn(AnalysisFaults.NoiseCaveat, "Clipping often makes the risks too low or too high. They "
-                + "were not corrected, because the network's last layer has no bias that trains. Give it one.");
+        if (FindObstacle() is { } obstacle)
+            return result.Warn(AnalysisFaults.NoiseCaveat,
+                $"Clipping often makes the risks too low or too high. They were not corrected, because {obstacle}.");
         if (state.Find<MeanRisk>() is not { } found)
             return result;
         return result.Explain("Two sums with noise have moved the intercept towards the observed risk of the training "
             + "patients (calibration in the large). Because of their noise, the mean predicted risk can still be off "
             + $"by about {Math.Ceiling(100 * found.Uncertainty):0} in 100 patients.");
+    }
+
+    private string? FindObstacle()
+    {
+        if (job.Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class))
+            return null;
+        if (Classes > TrainingBudget.MostCorrectedClasses)
+            return $"the model has more than {TrainingBudget.MostCorrectedClasses} classes";
+        return job.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
     }
 
     // A rare risk grows exponentially with its intercept, so Newton's step would overshoot. Two classes move by half of

@@ -17,7 +17,7 @@ internal sealed class DpAutoTraining(TrainingJob job, Descent descent) : IAnalys
     public static IEnumerable<IAnalysis> ListParts(TrainingJob job)
     {
         yield return new CountMissing(job);
-        if (job.Model.IsBuiltIn)
+        if (LocateInputs.Suits(job))
             yield return new LocateInputs(job);
         Descent descent = job.Model.IsLinear ? new NesterovDescent(job) : new AdamDescent(job);
         yield return descent;
@@ -32,10 +32,10 @@ internal sealed class DpAutoTraining(TrainingJob job, Descent descent) : IAnalys
 
     public JobResult Finish(State state, JobResult result)
     {
-        var preparation = job.Model.IsBuiltIn ? "Noisy sums centred and scaled the inputs. " : "";
+        var preparation = LocateInputs.Suits(job) ? "Noisy sums found the centres and scales of the inputs. " : "";
         var steps = $"{preparation}It took {descent.CountSteps(state)} steps on the noisy mean of all patients' clipped "
             + "gradients. Their number and length follow from the budget. The model is the mean of the last ones.";
-        var completed = Fills.Complete(job, state);
+        var completed = FoundFeatures.Complete(job, state);
         return result.WithModel(completed).WithWeights(completed, state.Weights)
             .Explain($"The model was trained with dp-auto. {steps}")
             .Explain("A patient with several rows has the same weight as a patient with one row. The weights serve for "

@@ -18,7 +18,7 @@ public sealed record PatientSupply(long Patients, int Weights, double NoiseLengt
     private const double EnoughPerNoise = 30;
     private const double FewestPerNoise = 2;
 
-    /// <summary>With fewer patients, the model stays well below one without noise.</summary>
+    /// <summary>With so many patients, the model often comes near one without noise.</summary>
     public long Enough => RoundUp(EnoughPerNoise * NoiseLength);
 
     /// <summary>With fewer patients, even a strong signal is lost.</summary>
@@ -47,7 +47,8 @@ public sealed record PatientSupply(long Patients, int Weights, double NoiseLengt
     public string Describe()
     {
         var model = FormattableString.Invariant($"{Weights:#,0} weights with this noise");
-        var need = FormattableString.Invariant($"A model near one without noise needs at least {Enough:#,0} patients.");
+        var need = FormattableString.Invariant(
+            $"As a rule of thumb, a model near one without noise needs about {Enough:#,0} patients.");
         return Verdict switch
         {
             Sufficiency.Enough => $"The patients suffice: they can train {model}. A rare outcome needs more.",

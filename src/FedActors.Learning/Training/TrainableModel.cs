@@ -89,12 +89,14 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>The same model with its number of <see cref="Patients"/>.</summary>
     public TrainableModel Count(long patients) => new(plan with { Patients = patients });
 
-    /// <summary>The model with the filled values that <c>dp-auto</c> has found during its run. Null if those change
-    /// no row of this table, or if the algorithm finds none.</summary>
+    /// <summary>The model with the features that <c>dp-auto</c> has found during its run. Null if those change no
+    /// row of this table, or if the algorithm finds none.</summary>
     public TrainableModel? Refill(ModelDesign found, Table table)
     {
-        if (!plan.IsDpAuto || plan.Model.IsNetwork)
+        if (!plan.IsDpAuto)
             return null;
+        if (plan.Model.Network is { } network)
+            return network.Terms.IsEmpty ? null : new TrainableModel(plan.With(found));
         var rows = Enumerable.Range(0, table.Rows);
         var fillsAny = found.Matrix.Filled.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
         return fillsAny ? new TrainableModel(plan.With(found)) : null;

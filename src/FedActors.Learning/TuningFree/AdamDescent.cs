@@ -23,8 +23,8 @@ internal sealed class AdamDescent(TrainingJob job) : Descent(job)
     private const double Clip = 4;
 
     // The deviation that all steps together add to a neuron's input: at most in one layer, and summed over the layers.
-    private const double LayerNoise = 1.3;
-    private const double NetworkNoise = 5;
+    private const double LayerNoise = 1.4;
+    private const double NetworkNoise = 6;
 
     // A bias or a gain moves as far as one of so many weights.
     private const int FanInOfVector = 16;
@@ -35,6 +35,8 @@ internal sealed class AdamDescent(TrainingJob job) : Descent(job)
     private const double Beta1 = 0.5;
     private const double Beta2 = 0.999;
     private const double Epsilon = 1e-8;
+
+    protected override double Tail => 0.3;
 
     private ModelLayout Layout => Job.Model.Layout;
 

@@ -62,10 +62,9 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
         var counts = state.Find<NoisyCounts>()!;
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
         var columns = named.Count == 0 ? "" : $", above all in {ShortList.Of(named)}";
-        var fill = job.Model.IsNetwork ? "middle of the range" : "noisy mean";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
             $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. The "
-            + $"{fill} of a column stands for its missing values.", shares.Columns.Select(column => column.Column));
+            + "noisy mean of a column stands for its missing values.", shares.Columns.Select(column => column.Column));
     }
 
     private sealed record MissingQuery(double Weight) : IPatientQuery

@@ -20,9 +20,6 @@ namespace FedActors.Learning.TuningFree;
 /// <summary>Spends all of the budget that the preparation has left and that no later sum needs.</summary>
 internal abstract class Descent(TrainingJob job) : IAnalysis
 {
-    // The share of the steps whose models are averaged.
-    private const double Tail = 0.6;
-
     // The number of steps is a multiple of this.
     private const int Multiple = 10;
 
@@ -31,6 +28,9 @@ internal abstract class Descent(TrainingJob job) : IAnalysis
     public VectorLengths Longest => new() { InTraining = Job.StepLength };
 
     protected TrainingJob Job => job;
+
+    /// <summary>The share of the steps whose models are averaged.</summary>
+    protected abstract double Tail { get; }
 
     protected int Weights => Job.Model.Layout.Length;
 

@@ -30,7 +30,12 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
 
     public VectorLengths Longest => new(job.Model.Features.Length);
 
-    private bool HasNumericTarget => job.Model.Outcome == OutcomeKind.Real;
+    private bool HasNumericTarget => job.Model is { IsBuiltIn: true, Outcome: OutcomeKind.Real };
+
+    /// <summary>Whether the job has a table to prepare. A network that continues an earlier one keeps its scales.
+    /// </summary>
+    public static bool Suits(TrainingJob job) =>
+        job.Model.Network is not { } network || !network.Terms.IsEmpty && job.Job.Terms.StartFrom is null;
 
     public State Start(State before)
     {
@@ -68,25 +73,35 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
         var found = state.Find<Locations>()!;
         var next = found.Open!.Update(counts.Divide(sum), counts.Noise / counts.Patients);
         if (!found.HasInputs)
-            return Refill(state, found.Inputs, next).With(found with { Inputs = next });
+            return AddFeatures(state, next).With(found with { Inputs = next });
         var scale = new TargetScale(next.Centre[0], next.Radius / next.Gains[0]);
         return state.With(found with { Target = next }).With(scale);
     }
 
     public JobResult Finish(State state, JobResult result) => result;
 
-    // A missing number moves with the centre.
-    private State Refill(State state, Location before, Location after)
+    // A missing number moves with the centre. A network has no weights that could take up centres and scales, so its
+    // terms get them, once they are final.
+    private State AddFeatures(State state, Location inputs)
     {
         var design = job.Model.Design;
-        if (before.Stage != LocationStage.Mean || !design.FillsMissing)
-            return state;
-        return state.With(new Fills([.. design.Features.Select(Fill)]));
+        var isScaled = job.Model.IsNetwork && inputs.Stage == LocationStage.Done;
+        var hasMoved = design.FillsMissing && inputs.Stage == LocationStage.Radius;
+        return isScaled || hasMoved ? state.With(new FoundFeatures([.. design.Features.Select(Describe)])) : state;
 
         // Noise can move a mean out of the declared range.
-        double Fill(Feature feature, int k) => design.Matrix.Design.Columns[k].IsIndicator
-            ? Math.Clamp(after.Centre[k], 0, 1)
-            : feature.Centre + feature.Scale * Math.Clamp(after.Centre[k], -Reach, Reach);
+        Feature Describe(Feature feature, int k)
+        {
+            var isIndicator = design.Matrix.Design.Columns[k].IsIndicator;
+            var mean = isIndicator
+                ? Math.Clamp(inputs.Centre[k], 0, 1)
+                : feature.Centre + feature.Scale * Math.Clamp(inputs.Centre[k], -Reach, Reach);
+            if (design.FillsMissing)
+                feature = feature with { Fill = mean };
+            if (!isScaled || isIndicator)
+                return feature;
+            return feature with { Centre = mean, Scale = feature.Scale / inputs.FindLayerGain(k) };
+        }
     }
 
     // A patient counts with the mean of her rows.

@@ -65,6 +65,10 @@ internal sealed record Location(
             Known = [.. mayWiden.Select(_ => 1.0)],
         };
 
+    /// <summary>Multiplies a centred column for a layer of neurons. A typical column then has the deviation 0.6.
+    /// </summary>
+    public double FindLayerGain(int column) => 0.6 * Gains[column] * Math.Sqrt(Centre.Length) / Radius;
+
     /// <summary>Writes what a patient with this row adds to the next sum, before the clip.</summary>
     /// <param name="row">Overwritten.</param>
     public void Describe(Span<double> row, Span<double> vector)

@@ -32,6 +32,8 @@ internal sealed class NesterovDescent(TrainingJob job) : Descent(job)
     private static readonly Pace OfClasses = new(Clip: 0.47, ScoreNoise: 1.85, LongestStep: 32);
     private static readonly Pace OfNumbers = new(Clip: 1.25, ScoreNoise: 1.2, LongestStep: 4);
 
+    protected override double Tail => 0.6;
+
     private Pace Constants => Job.Model.Kind switch
     {
         ModelKind.LinearRegression => OfNumbers,

@@ -1,5 +1,5 @@
 //  The gradients of a perceptron on standardised inputs
-//      Adam sees a perceptron whose inputs have a mean of 0 and a deviation of about 1, and so has a numeric target.
+//      Adam sees a perceptron whose inputs are centred and scaled, and so is a numeric target.
 //      The weights stay those of the dictionary's scales. The two differ by a linear map of the first and last layer.
 
 using System.Numerics.Tensors;
@@ -18,12 +18,11 @@ internal sealed class StandardPerceptron(ModelLayout layout, State state)
     private readonly Location _inputs = state.Find<Locations>()!.Inputs;
     private readonly double _targetSpread = state.Find<TargetScale>()?.Spread ?? 1;
 
-    private int Features => _inputs.Centre.Length;
-
     // Of the first layer. Each input has a row of so many weights, and the biases are one more row.
-    private int Neurons => layout.Tensors[1].Length;
+    private readonly int _neurons = layout.Tensors[1].Length;
+    private readonly Range _lastLayer = layout.Tensors[^2].Offset..;
 
-    private Range LastLayer => layout.Tensors[^2].Offset..;
+    private int Features => _inputs.Centre.Length;
 
     /// <summary>Asks for each patient's preconditioned gradient, divided by the clip.</summary>
     public IPatientQuery CreateQuery(RowModel model, double clip) =>
@@ -36,10 +35,10 @@ internal sealed class StandardPerceptron(ModelLayout layout, State state)
         for (var input = 0; input < Features; input++)
         {
             var row = GetRow(vector, input);
-            TensorPrimitives.Multiply(row, GetFactor(input), row);
+            TensorPrimitives.Multiply(row, _inputs.FindLayerGain(input), row);
             TensorPrimitives.MultiplyAdd(row, -_inputs.Centre[input], biases, biases);
         }
-        TensorPrimitives.Multiply(vector[LastLayer], _targetSpread, vector[LastLayer]);
+        TensorPrimitives.Multiply(vector[_lastLayer], _targetSpread, vector[_lastLayer]);
     }
 
     private void Precondition(Span<double> gradient)
@@ -49,14 +48,12 @@ internal sealed class StandardPerceptron(ModelLayout layout, State state)
         {
             var row = GetRow(gradient, input);
             TensorPrimitives.MultiplyAdd(biases, -_inputs.Centre[input], row, row);
-            TensorPrimitives.Multiply(row, GetFactor(input), row);
+            TensorPrimitives.Multiply(row, _inputs.FindLayerGain(input), row);
         }
-        TensorPrimitives.Multiply(gradient[LastLayer], _targetSpread, gradient[LastLayer]);
+        TensorPrimitives.Multiply(gradient[_lastLayer], _targetSpread, gradient[_lastLayer]);
     }
 
-    private double GetFactor(int input) => _inputs.Gains[input] * Math.Sqrt(Features) / _inputs.Radius;
-
-    private Span<double> GetRow(Span<double> vector, int input) => vector.Slice(input * Neurons, Neurons);
+    private Span<double> GetRow(Span<double> vector, int input) => vector.Slice(input * _neurons, _neurons);
 
     private sealed record Query(StandardPerceptron Perceptron, GradientQuery Gradient, double Unit) : IPatientQuery
     {

@@ -8,30 +8,43 @@ namespace FedActors.Reports.Comparisons;
 public static class NoiseVerdict
 {
     /// <summary>Compares the main metric of the private model with that of each hospital alone. Null unless the run
-    /// has compared a job with noise on held-out patients.</summary>
+    /// has compared a job with noise.</summary>
     public static string? Describe(RunSummary run)
     {
-        if (run is not { WithoutNoise: { } withoutNoise, Patients.HeldOut: > 0, Federated.Main: { } federated })
+        if (run is not { WithoutNoise: { } withoutNoise, Federated.Main: { } federated })
             return null;
         var metric = run.Federated.List()[0];
         var alone = run.Alone.ByHospital.Where(one => double.IsFinite(one.Of(metric))).ToList();
         if (alone.Count == 0 || double.IsNaN(federated))
             return null;
 
-        var sign = metric.IsHigherBetter ? 1 : -1;
-        var ranked = alone.OrderByDescending(one => sign * one.Of(metric)).ToList();
-        var better = ranked.FindAll(one => sign * one.Of(metric) > sign * federated);
-        var figures = $"Its {MetricInfo.Of(metric).Name} is {Write(run.Federated)}, against {Write(ranked[0])} for the "
-            + "best hospital alone";
-        if (withoutNoise.Failed is null)
-            figures += $", and {Write(withoutNoise)} for the federation without noise";
-        const string Caution = "Another run has other noise.";
-        if (better.Count == 0)
-            return $"No hospital does better alone than the private model. {figures}. {Caution}";
-        var who = better.Count == 1 ? "1 hospital does" : $"{better.Count:#,0} hospitals do";
-        return $"{who} better alone than the private model: {ShortList.Of(better.Select(one => one.Hospital!))}. "
-            + $"{figures}. {Caution} More patients, fewer weights or a larger epsilon would help it.";
+        var ranked = alone.OrderByDescending(Rate).ToList();
+        var better = ranked.FindAll(one => Rate(one) > Rate(run.Federated));
+        var best = ranked[0];
+        var together = withoutNoise.Failed is null ? $", and {Write(withoutNoise)} for the federation without noise" : "";
+        List<string> sentences =
+        [
+            NameBetter([.. better.Select(one => one.Hospital!)]),
+            $"{MetricInfo.Of(metric).Name}: {Write(run.Federated)} for the private model, {Write(best)} for the best "
+                + $"hospital alone{together}.",
+        ];
+        if (run.Patients.HeldOut == 0)
+            sentences.Add("The private model has trained on the patients of this test, so its figure looks too good.");
+        if (run.Federated.FindInterval(metric) is var (low, high) && best.Of(metric) >= low && best.Of(metric) <= high)
+            sentences.Add("That hospital lies within the private model's 95 % interval, so chance may decide their order.");
+        if (better.Count > 0 && Rate(withoutNoise) > Rate(best))
+            sentences.Add("More patients, fewer weights or a larger epsilon would help the private model.");
+        return string.Join(' ', sentences);
+
+        double Rate(ComparedMetrics model) => metric.IsHigherBetter ? model.Of(metric) : -model.Of(metric);
 
         string Write(ComparedMetrics model) => ResultText.Of(metric, model.Of(metric));
     }
+
+    private static string NameBetter(List<string> hospitals) => hospitals.Count switch
+    {
+        0 => "No hospital does better alone than the private model.",
+        1 => $"1 hospital does better alone than the private model: {hospitals[0]}.",
+        var count => $"{count:#,0} hospitals do better alone than the private model: {ShortList.Of(hospitals)}.",
+    };
 }

@@ -98,7 +98,8 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
                 patients[own.Hospital] = new ModelPatients(own.TrainRecords!, own.TestRecords!, trainers[^1]);
             }
             var run = _job.Open(sample.Rows);
-            var state = DirectRun.Run(run, Start, patients, cancel);
+            // The job's first weights fit only the job's scales.
+            var state = DirectRun.Run(run, _job.HasOwnScales ? GlobalModel.None : Start, patients, cancel);
             if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(DeniesFit) is { } warning)
                 return new Tested(Fail($"{warning}"));
 
@@ -119,8 +120,12 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         }
     }
 
-    private static bool DeniesFit(JobResult.Warning warning) =>
-        warning.Code == RegressionFaults.Separation.Code() || warning.Code == RegressionFaults.NotConverged.Code();
+    private bool DeniesFit(JobResult.Warning warning)
+    {
+        if (warning.Code == RegressionFaults.NotConverged.Code())
+            return !_job.MayStopEarly;
+        return warning.Code == RegressionFaults.Separation.Code();
+    }
 
     // As the mean of the metrics does, it leaves out a hospital without a model.
     private ComparedMetrics Average(Tested[] alone)

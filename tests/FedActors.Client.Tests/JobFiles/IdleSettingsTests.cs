@@ -17,7 +17,7 @@ public sealed class IdleSettingsTests
     [TestCase("model.kind = mlp", "fedavg")]
     [TestCase(Noise, "dp-auto")]
     [TestCase($"{Noise}, privacy.sampling-rate = 1.00", "dp-auto")]
-    [TestCase($"{Noise}, model.kind = mlp", "dp-sgd")]
+    [TestCase($"{Noise}, model.kind = mlp", "dp-auto")]
     [TestCase($"{Noise}, {FedAvg}", "fedavg")]
     public void The_default_algorithm_follows_from_the_model_and_the_mode(string keys, string expected) =>
         Assert.That(new TrainKind().ReadSettings(Open(keys).Read()).Training.Name, Is.EqualTo(expected));

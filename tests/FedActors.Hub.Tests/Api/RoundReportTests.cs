@@ -82,7 +82,7 @@ public sealed class RoundReportTests
         Assert.That(List(job, Now.AddMinutes(5)),
             Does.Contain("round 12 of 60 for 5 min, 2.0 s a round"));
         Assert.That(List(job with { Stage = JobStage.Done }, Now),
-            Does.Contain("11 of 60 rounds, 2.0 s a round"));
+            Does.Contain("11 rounds, 2.0 s a round"));
         Assert.That(List(Job("first", JobStage.Waiting), Now), Does.Not.Contain("round"));
     }
 

@@ -42,10 +42,13 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
             terms,
             outcome,
             outputs,
-            trained = (string[])["w"],
+            trained = (string[])["w", "b"],
+            intercepts = "b",
             graphs = new { prediction = new { nodes = new[] { new { op = "mm" } } } },
         };
-        var layout = ModelLayout.Of([$"w {outputs}x{Pixels + terms.Length}"], OutcomeKind.Binary, 1);
+        // The last weights are true intercepts only if there is one output and no term.
+        var others = outputs * (Pixels + terms.Length - 1);
+        var layout = ModelLayout.Of([$"w 1x{others}", $"b {outputs}"], OutcomeKind.Binary, 1);
         var path = Path.Combine(folder, $"{outcome}.safetensors");
         using var file = File.Create(path);
         Safetensors.Write(file, layout with { Element = ElementType.Float32 }, new byte[sizeof(float) * layout.Length],

@@ -1,6 +1,7 @@
 using FedActors.Reports;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Plots;
+using FedActors.Simulation.Comparisons;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.TuningFree;
@@ -11,14 +12,16 @@ namespace FedActors.Simulation.Tests.TuningFree;
 [Category(Needs.SharedData)]
 public sealed class AccuracyPlots
 {
+    private const string Epsilon = "Epsilon";
+
     private static readonly double[] Epsilons = [0.25, 0.5, 1, 3, 8];
 
     [Test]
-    public Task Strokes_by_epsilon() => DrawAsync("strokes-by-epsilon", "Epsilon", Epsilons,
+    public Task Strokes_by_epsilon() => DrawAsync("strokes-by-epsilon", Epsilon, Epsilons,
         AccuracyCases.OpenSmallHospitals, Metric.Auroc, Axis.Between("AUROC", 0.65, 0.85));
 
     [Test]
-    public Task Blood_cells_by_epsilon() => DrawAsync("blood-cells-by-epsilon", "Epsilon", Epsilons,
+    public Task Blood_cells_by_epsilon() => DrawAsync("blood-cells-by-epsilon", Epsilon, Epsilons,
         epsilon => AccuracyCases.OpenBloodCells(epsilon), Metric.Accuracy, PlotAccuracy());
 
     [Test]
@@ -31,15 +34,17 @@ public sealed class AccuracyPlots
         string name, string across, double[] places, Func<double, NoisyFederation> open, Metric metric, Axis y)
     {
         List<PlotPoint> withNoise = [], withoutNoise = [], alone = [];
+        Baselines? others = null;
         foreach (var place in places)
         {
             var federation = open(place);
             var runs = await federation.TrainManyAsync(runs: 5);
-            var others = await federation.CompareAsync();
+            if (others is null || across != Epsilon)
+                others = await federation.CompareAsync();
             withNoise.Add(new PlotPoint(place, runs.Average(run => run.Metrics.Of(metric))));
             withoutNoise.Add(new PlotPoint(place, others.WithoutNoise!.Of(metric)));
             alone.Add(new PlotPoint(place, others.Alone.Mean.Of(metric)));
-            await TestContext.Out.WriteLineAsync($"{name} {place}: with noise {withNoise[^1].Y:0.000}, without "
+            await TestContext.Progress.WriteLineAsync($"{name} {place}: with noise {withNoise[^1].Y:0.000}, without "
                 + $"{withoutNoise[^1].Y:0.000}, alone {alone[^1].Y:0.000}, {runs[0].Rounds.Max(round => round.Iteration)} steps");
         }
 

@@ -1,4 +1,5 @@
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 using static FedActors.Simulation.Tests.TuningFree.AccuracyCases;
 
 namespace FedActors.Simulation.Tests.TuningFree;
@@ -182,14 +183,29 @@ public sealed class DpAutoAccuracyTests
     private static async Task<List<NoisyFederation.Outcome>> TrainAsync(NoisyFederation federation, int runs = Runs)
     {
         var outcomes = await federation.TrainManyAsync(runs);
-        var before = outcomes.ConvertAll(run => Evaluator.Score(run.Uncalibrated).LogLoss!.Value);
-        var rises = outcomes.Zip(before, (run, loss) => run.Metrics.LogLoss!.Value - loss).ToList();
+        var before = outcomes.ConvertAll(run => MeasureLogLoss(run.Uncalibrated));
+        var rises = outcomes.Zip(before, (run, loss) => MeasureLogLoss(run.Tested) - loss).ToList();
         var mean = rises.Average();
         var error = Math.Sqrt(rises.Sum(rise => (rise - mean) * (rise - mean)) / (runs - 1) / runs);
         await TestContext.Out.WriteLineAsync(FormattableString.Invariant(
             $"log loss {before.Average():0.0000}, {mean:+0.0000;-0.0000} ({error:0.0000}) by the recalibration"));
         Assert.That(mean, Is.LessThan(CriticalValue * error), "The recalibration has raised the log loss.");
         return outcomes;
+    }
+
+    // As in the training and in the hospitals' test, each patient counts once.
+    private static double MeasureLogLoss(Predictions rows)
+    {
+        var isBinary = rows.Truth.Kind == OutcomeKind.Binary;
+        return Enumerable.Range(0, rows.Truth.Rows)
+            .GroupBy(row => rows.Patients.IsEmpty ? row : rows.Patients.Span[row])
+            .Average(patient => patient.Average(row => -Math.Log(FindChanceOfOutcome(row))));
+
+        double FindChanceOfOutcome(int row)
+        {
+            var outcome = (int)rows.Truth.Labels[row];
+            return isBinary ? Math.Abs(1 - outcome - rows.GetAnswer(row, 0)) : rows.GetAnswer(row, outcome);
+        }
     }
 
     private static double Tell(List<NoisyFederation.Outcome> runs, Func<NoisyFederation.Outcome, double> measure)

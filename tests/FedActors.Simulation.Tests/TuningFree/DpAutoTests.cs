@@ -68,9 +68,9 @@ public sealed class DpAutoTests
     [TestCase("logistic-regression", "died", "auroc", 0.01)]
     [TestCase("softmax", "ward", "log-loss", 0.03)]
     [TestCase("linear-regression", "weight", "rmse", 0.1)]
-    [TestCase("mlp", "died", "auroc", 0.015)]
-    [TestCase("mlp", "ward", "log-loss", 0.04)]
-    [TestCase("mlp", "weight", "rmse", 0.2)]
+    [TestCase("mlp", "died", "auroc", 0.015, Category = "Slow")]
+    [TestCase("mlp", "ward", "log-loss", 0.04, Category = "Slow")]
+    [TestCase("mlp", "weight", "rmse", 0.2, Category = "Slow")]
     public async Task With_only_an_epsilon_each_model_comes_near_the_pooled_one_and_its_test_agrees(
         string kind, string target, string name, double gap)
     {
@@ -216,6 +216,39 @@ public sealed class DpAutoTests
         var run = Open("logistic-regression", "died", 1, $"privacy.epsilon={epsilon}", "privacy.delta=1e-4").Run;
 
         Assert.That(PrivacyForecast.Of(run, new JobSize(5, 4000, 4)).Supply!.Verdict, Is.EqualTo(verdict));
+    }
+
+    [Test]
+    public async Task Only_a_model_without_a_test_is_judged_by_its_number_of_weights([Values] bool isTested)
+    {
+        var federation = Open("mlp", "died", 1, "model.hidden=[200, 200]", "training.rounds=1", "privacy.epsilon=0.5",
+            $"privacy.evaluation-share={(isTested ? 1 : 0)}");
+
+        var trained = await federation.TrainAsync(seed: 9);
+
+        Assert.That(trained.Result.Metrics is not null, Is.EqualTo(isTested));
+        Assert.That(trained.Result.Warnings.Any(warning => warning.Text.Contains("very few for")), Is.EqualTo(!isTested));
+    }
+
+    [TestCase("logistic-regression")]
+    [TestCase("mlp")]
+    public async Task Less_noise_gives_more_steps(string kind)
+    {
+        var noisy = await Open(kind, "died", 1, "privacy.epsilon=0.1", "training.rounds=30").TrainAsync(seed: 10);
+
+        var clear = await Open(kind, "died", 1, "privacy.epsilon=8", "training.rounds=30").TrainAsync(seed: 10);
+
+        Assert.That(noisy.Rounds.Max(round => round.Iteration), Is.EqualTo(20));
+        Assert.That(clear.Rounds.Max(round => round.Iteration), Is.EqualTo(30));
+    }
+
+    [Test]
+    public async Task The_hospitals_also_train_a_perceptron_together_without_noise()
+    {
+        var others = await Open("mlp", "weight", 1, "model.hidden=[4]").CompareAsync();
+
+        Assert.That(others.WithoutNoise!.Rmse, Is.EqualTo(3).Within(0.15).And.Not.EqualTo(others.Pooled.Rmse));
+        Assert.That(others.Ensemble.Rmse, Is.EqualTo(3).Within(0.15));
     }
 
     // Whatever the noise does to the counts, the sums stay within the budget.
