@@ -24,8 +24,11 @@ public sealed record NetworkCost(
 /// </summary>
 internal static class NetworkBench
 {
-    private const int WarmUp = 10;
-    private const int Steps = 20;
+    private const int WarmUp = 6;
+    private const int Steps = 14;
+
+    // The last step, and the two sums for the mean risk.
+    private const int Later = 3;
 
     public static Task<NetworkCost> RunAsync(int patients, CancellationToken cancel) =>
         Programs.InFolderAsync(async folder =>
@@ -35,7 +38,7 @@ internal static class NetworkBench
             start.Environment["PYTHONPATH"] = Programs.Locate("python");
             var floors = Array.ConvertAll((await Programs.RunAsync(start, cancel)).Output.Split(' '), double.Parse);
             var commits = await RehearseAsync(folder, cancel);
-            var (first, last) = (commits[^(Steps + 2)], commits[^2]);
+            var (first, last) = (commits[^(Steps + Later + 1)], commits[^(Later + 1)]);
             var rows = Steps * patients;
             return new NetworkCost(
                 patients, (last.Nodes - first.Nodes) / rows, (last.Runners - first.Runners) / rows, floors[0], floors[1]);

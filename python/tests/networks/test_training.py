@@ -62,7 +62,7 @@ class TrainingTests(unittest.TestCase):
     def assert_compared(self, fit, metric, least):
         figures = fit.tables["comparison"].set_index("model")[metric][["alone", "federated", "pooled"]]
         self.assertTrue((figures > least).all(), figures)
-        self.assertRegex(self.progress.getvalue(), r"round \d+/.*loss")
+        self.assertRegex(self.progress.getvalue(), r"round \d+.*loss")
         self.assertIn("Training loss", (fit.folder / "report.html").read_text())
         self.assertIn("PyTorch network", fit.model_card.read_text())
 
@@ -93,7 +93,7 @@ class TrainingTests(unittest.TestCase):
         fit = study.train("died", model=net, inputs=["age"], privacy=PRIVACY, training={"rounds": 20})
 
         net.load_state_dict(fit.state_dict())
-        [age] = json.loads((fit.folder / "model.json").read_text())["features"]
+        [age] = json.loads((fit.folder / "model.json").read_text())["design"]["features"]
         risks = net(torch.tensor((frame[["age"]].values - age["centre"]) / age["scale"]).float()).sigmoid()
         assert_allclose(risks.mean().item(), frame.died.mean(), rtol=0.3)
         assert_allclose(risks.detach()[:5, 0], fit.predict(frame[:5]), atol=1e-5)

@@ -31,7 +31,7 @@ public static class NoiseVerdict
         if (run.Patients.HeldOut == 0)
             sentences.Add("The private model has trained on the patients of this test, so its figure looks too good.");
         if (run.Federated.FindInterval(metric) is var (low, high) && best.Of(metric) >= low && best.Of(metric) <= high)
-            sentences.Add("That hospital lies within the private model's 95 % interval, so chance may decide their order.");
+            sentences.Add("The best hospital lies within the private model's 95 % interval, so chance may decide.");
         if (better.Count > 0 && Rate(withoutNoise) > Rate(best))
             sentences.Add("More patients, fewer weights or a larger epsilon would help the private model.");
         return string.Join(' ', sentences);
