@@ -156,8 +156,9 @@ Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActor
     EnvironmentVariables = { ["FEDACTORS_DEALS"] = "200" },
 }));
 
-// Measures dp-auto on real patients, and attacks it with 1,000 runs in each of two worlds. --features=DIR names a
-// folder with skin/ and xray/. Each holds the encoder's features.parquet and the index.csv of its images.
+// Measures dp-auto on real patients, draws the plots of docs/accuracy.md, and attacks it with 1,000 runs in each of two
+// worlds. --features=DIR names a folder with skin/ and xray/. Each holds the encoder's features.parquet and the
+// index.csv of its images.
 Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {
     Configuration = configuration,

@@ -28,7 +28,7 @@ public sealed class AccuracyPlots
     public Task Blood_cells_by_patients() => DrawAsync("blood-cells-by-patients", "Patients at each hospital",
         [50, 100, 200, 500, 1000], each => AccuracyCases.OpenBloodCells(3, (int)each), Metric.Accuracy, PlotAccuracy());
 
-    private static Axis PlotAccuracy() => Axis.Between("Accuracy", 0.5, 1, ticks: 5, isShare: true);
+    private static Axis PlotAccuracy() => Axis.Between("Accuracy", 0.2, 1, ticks: 4, isShare: true);
 
     private static async Task DrawAsync(
         string name, string across, double[] places, Func<double, NoisyFederation> open, Metric metric, Axis y)
@@ -44,7 +44,7 @@ public sealed class AccuracyPlots
             withNoise.Add(new PlotPoint(place, runs.Average(run => run.Metrics.Of(metric))));
             withoutNoise.Add(new PlotPoint(place, others.WithoutNoise!.Of(metric)));
             alone.Add(new PlotPoint(place, others.Alone.Mean.Of(metric)));
-            await TestContext.Progress.WriteLineAsync($"{name} {place}: with noise {withNoise[^1].Y:0.000}, without "
+            await TestContext.Out.WriteLineAsync($"{name} {place}: with noise {withNoise[^1].Y:0.000}, without "
                 + $"{withoutNoise[^1].Y:0.000}, alone {alone[^1].Y:0.000}, {runs[0].Rounds.Max(round => round.Iteration)} steps");
         }
 
