@@ -12,8 +12,9 @@ using FedActors.Tables.Patients;
 namespace FedActors.Learning.Training;
 
 /// <summary>
-/// A job as one hospital would run it alone, or all of them together: without differential privacy, without rules for small counts, and without
-/// a minimum of patients. It has the inputs that the federation has decided. A regression gets its exact fit.
+/// A job as one hospital would run it alone, or all of them together: without differential privacy, without rules for
+/// small counts, and without a minimum of patients. It has the inputs that the federation has decided. A regression
+/// gets its exact fit.
 /// </summary>
 public sealed class BaselineJob
 {

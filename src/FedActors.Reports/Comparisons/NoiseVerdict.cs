@@ -21,7 +21,9 @@ public static class NoiseVerdict
         var ranked = alone.OrderByDescending(Rate).ToList();
         var better = ranked.FindAll(one => Rate(one) > Rate(run.Federated));
         var best = ranked[0];
-        var together = withoutNoise.Failed is null ? $", and {Write(withoutNoise)} for the federation without noise" : "";
+        var together = withoutNoise.Failed is null
+            ? $", and {Write(withoutNoise)} for the federation without noise"
+            : "";
         List<string> sentences =
         [
             NameBetter([.. better.Select(one => one.Hospital!)]),
