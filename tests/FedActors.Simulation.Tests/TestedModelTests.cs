@@ -72,7 +72,7 @@ public sealed class TestedModelTests
             "answers = [known.get(row['x'], 0.5) * float(row['x']) / 400 for row in rows if row['held_out'] == '1']");
         await RunAsync();
 
-        var refusal = Assert.CatchAsync<FaultException>(() => Simulated.RunAsync(
+        var refusal = Assert.ThrowsAsync<FaultException>(() => Simulated.RunAsync(
             WriteJob("test", "analysis = validate, model { from = fit, run = train.py }"), CancellationToken.None));
 
         Assert.That(refusal!.Message, Does.Contain("FA-4058"));
