@@ -25,7 +25,7 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
 {
     private readonly BaselineJob _job = new(model.Plan);
 
-    private bool HasNoise => model.Plan.HasNoise;
+    private bool HasNoise => model.Weights.Job.HasNoise;
 
     private GlobalModel Start { get; init; } = GlobalModel.None;
 
