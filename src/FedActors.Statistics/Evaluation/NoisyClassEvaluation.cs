@@ -106,6 +106,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
             AccuracyLow = table.Interval.Low,
             AccuracyHigh = table.Interval.High,
         };
+        double[] counts = [.. _names.Select((_, k) => ReadCells(totals, k)[_histograms[k].Bins..].Sum())];
         return _names.Select(SummariseClass).Prepend(AddAuroc(whole, NoisyAuroc.Average(aurocs)));
 
         PerformanceRow SummariseClass(string name, int k)
@@ -113,12 +114,13 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
             var row = group with { Class = name };
             if (!aurocs[k].IsClear)
                 return row;
-            var own = ReadCells(totals, k)[_histograms[k].Bins..].Sum();
+            // All shares have one denominator, so that they add up to 1 in spite of the noise.
+            var counted = Math.Max(1, counts.Sum());
             return AddAuroc(row, aurocs[k]) with
             {
-                Patients = PublishedCount.Unrounded(Math.Round(own)),
-                ObservedRisk = ToShare(own / table.Patients),
-                PredictedRisk = ToShare((own + ReadErrors(totals, k)) / table.Patients),
+                Patients = PublishedCount.Unrounded(Math.Round(counts[k])),
+                ObservedRisk = ToShare(counts[k] / counted),
+                PredictedRisk = ToShare((counts[k] + ReadErrors(totals, k)) / counted),
             };
         }
     }
@@ -138,7 +140,12 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         return result;
     }
 
-    private double ReadErrors(double[] totals, int k) => totals[ErrorsAt + k] / ErrorWeight;
+    // The true errors of all classes add up to 0, so their mean is only noise.
+    private double ReadErrors(double[] totals, int k)
+    {
+        var errors = totals[ErrorsAt..(ErrorsAt + Classes)];
+        return (errors[k] - errors.Average()) / ErrorWeight;
+    }
 
     private NoisyConfusion ReadTable(double[] totals, double noise) =>
         new(Array.ConvertAll(totals[..ErrorsAt], total => total / TableWeight), Classes, noise / TableWeight);
