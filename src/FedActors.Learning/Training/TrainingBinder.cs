@@ -150,8 +150,8 @@ internal static class TrainingBinder
         var earlier = ReadInherited(inherited);
         if (!job.CanAdopt(earlier))
             throw Inheritance.Refuse("The inputs of the earlier model are not those that the job asks for.");
-        // dp-auto finds its fills anew, and begins at the centres.
-        if (job.IsDpAuto)
+        // dp-auto finds its fills anew, and begins at the centres. Only a network keeps all of its preparation.
+        if (job.IsDpAuto && !job.Model.IsNetwork)
             earlier = earlier with { Features = [.. earlier.Features.Select(one => one with { Fill = one.Centre })] };
         return job with { Model = job.Model.With(earlier) };
     }

@@ -62,9 +62,12 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
         var counts = state.Find<NoisyCounts>()!;
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
         var columns = named.Count == 0 ? "" : $", above all in {ShortList.Of(named)}";
+        var filling = LocateInputs.Suits(job)
+            ? "The noisy mean of a column stands for its missing values."
+            : "They are filled as in the model that the job started from.";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
-            $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. The "
-            + "noisy mean of a column stands for its missing values.", shares.Columns.Select(column => column.Column));
+            $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. {filling}",
+            shares.Columns.Select(column => column.Column));
     }
 
     private sealed record MissingQuery(double Weight) : IPatientQuery
