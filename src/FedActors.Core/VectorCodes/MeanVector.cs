@@ -28,6 +28,9 @@ public sealed class MeanVector : IEnumerable<double>
     /// <summary>The count of numbers.</summary>
     public int Length => _words.Length / (_type == WordType.Integer32 ? sizeof(int) : sizeof(long));
 
+    /// <summary>Whether each number is +0. This converts none of them.</summary>
+    public bool IsZero => !_words.Span.ContainsAnyExcept((byte)0);
+
     /// <summary>A copy of these numbers.</summary>
     public static MeanVector Create(ReadOnlySpan<double> numbers) =>
         FromDoubles(MemoryMarshal.AsBytes(numbers).ToArray());

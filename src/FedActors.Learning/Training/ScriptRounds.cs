@@ -16,7 +16,7 @@ internal sealed record ScriptRounds(int FirstRestart, int[] Unchanged)
     /// <param name="sum">Its one count is that of the hospitals whose script was restarted.</param>
     public ScriptRounds Add(int round, DecodedSum sum) => new(
         FirstRestart == 0 && sum.Counts[0] > 0 ? round : FirstRestart,
-        sum.Mean.All(change => change == 0) ? [.. Unchanged, round] : Unchanged);
+        sum.Mean.IsZero ? [.. Unchanged, round] : Unchanged);
 
     public JobResult AddWarnings(JobResult result)
     {
