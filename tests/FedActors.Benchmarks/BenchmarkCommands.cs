@@ -33,13 +33,15 @@ internal static class BenchmarkCommands
             "Number of simulated hospitals, with 50 patients each.", 1000, 1, 100_000);
         var rounds = Count("--rounds", "R", "Number of measured rounds, after a warm-up.", 50, 1, 100_000);
         var model = Model("logistic-regression or mlp (layers 30-64-2).", ModelKind.LogisticRegression);
+        var repeats = CountRepeats();
         return new Benchmark(
             "simulation",
             "Measures training rounds of many simulated hospitals in this process.",
             "--hospitals 1000 --rounds 50",
-            [hospitals, rounds, model],
+            [hospitals, rounds, model, repeats],
             async (parsed, cancel) => await SimulationBench.RunAsync(
-                parsed.GetValue(hospitals), parsed.GetValue(rounds), KindOf(parsed, model), cancel));
+                parsed.GetValue(hospitals), parsed.GetValue(rounds), KindOf(parsed, model), parsed.GetValue(repeats),
+                cancel));
     }
 
     private static Benchmark Network()

@@ -43,7 +43,7 @@ public static class SimulationBench
     private const int WarmUpRounds = 100;
 
     public static async Task<SimulationBenchResult> RunAsync(
-        int hospitals, int rounds, ModelKind kind, CancellationToken cancel)
+        int hospitals, int rounds, ModelKind kind, int repeats, CancellationToken cancel)
     {
         var sites = Enumerable.Range(0, hospitals)
             .Select(h => KeyValuePair.Create(new HospitalId($"h{h:00000}"), MadeUp((ulong)h + 1, kind)))
@@ -62,7 +62,9 @@ public static class SimulationBench
                 Classes = 2,
             };
         var first = await MeasureAsync(plan with { Training = training with { Rounds = WarmUpRounds } }, sites, cancel);
-        return await MeasureAsync(plan, sites, cancel) with
+        return await Repeats.TakeMedianAsync(repeats, MeasureWithFloorAsync, result => result.Ratio);
+
+        async Task<SimulationBenchResult> MeasureWithFloorAsync() => await MeasureAsync(plan, sites, cancel) with
         {
             FirstClientsPerCpuSecond = first.ClientsPerCpuSecond,
             FloorClientsPerCpuSecond = MeasureFloor(plan, [.. sites.Select(site => site.Value)]),

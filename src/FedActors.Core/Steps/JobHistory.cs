@@ -14,12 +14,15 @@ namespace FedActors.Core.Steps;
 /// </summary>
 public sealed class JobHistory
 {
+    // All hospitals of a simulation share one history, and ask it the same in each round.
     private RoundTask? _planned;
+    private DescribedRound? _described;
 
     private JobHistory(AnalysisRun run, State state, ImmutableList<RoundRecord> rounds, Digest link, Fault? end = null)
     {
         Run = run;
         State = state;
+        StateHash = $"{state.Hash}";
         Rounds = rounds;
         Link = link;
         try
@@ -36,6 +39,9 @@ public sealed class JobHistory
     public AnalysisRun Run { get; }
 
     public State State { get; }
+
+    /// <summary>The <see cref="Steps.State.Hash"/>, as the record of releases writes it.</summary>
+    public string StateHash { get; }
 
     /// <summary>One record for each sum.</summary>
     public ImmutableList<RoundRecord> Rounds { get; }
@@ -114,10 +120,14 @@ public sealed class JobHistory
     /// <inheritdoc cref="RoundTask.Code" path="/exception"/>
     public SumShape Describe(RoundTask round)
     {
+        if (_described is { } known && ReferenceEquals(known.Round, round))
+            return known.Shape;
         var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Run.Limits.Revision);
         round.Code.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Participants.Length);
-        return new SumShape(round.Code.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
+        var shape = new SumShape(round.Code.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
+        _described = new DescribedRound(round, shape);
+        return shape;
     }
 
     /// <summary>The length that the weights are padded to when they leave a hospital.</summary>
@@ -201,6 +211,8 @@ public sealed class JobHistory
             result = Disclosure.WarnOfRows(result);
         return outcome with { Result = result.ToBytes(), Model = result.Parameters };
     }
+
+    private sealed record DescribedRound(RoundTask Round, SumShape Shape);
 
     private sealed record Stored(Digest Run, Digest State, Digest Link, ImmutableArray<RoundRecord> Rounds);
 }

@@ -40,7 +40,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         public DateTimeOffset LateFrom { get; init; } = DateTimeOffset.MaxValue;
 
         /// <summary>Has the memory for the update.</summary>
-        public JobBuffers Buffers { get; init; } = new();
+        public JobBuffers Buffers { get => field ??= new(); init; }
     }
 
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>

@@ -92,6 +92,8 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
 
     private void StartWaiting()
     {
+        if (_waiting.Count == 0)
+            return;
         var isProgramAhead = false;
         foreach (var turn in _waiting.Where(turn => HasFreeTrainer(turn.Job)).ToArray())
         {

@@ -62,7 +62,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         _last ??= call.UseDisk(() => call.Site.Releases?.FindLast(call.JobName)) ?? LastRelease.None;
 
     /// <summary>The release record has a vector for the next round.</summary>
-    public void NoteRelease() => _last = _last!.AfterVector(History!.NextRound, $"{History.State.Hash}");
+    public void NoteRelease() => _last = _last!.AfterVector(History!.NextRound, History.StateHash);
 
     /// <summary>Checks that the job may go on. Without noise, a second model would reveal the sums in between.
     /// </summary>

@@ -9,10 +9,10 @@ namespace FedActors.Hub.Rounds;
 /// <typeparam name="TAnswer">One hospital's answer.</typeparam>
 internal sealed class Majority<TKey, TAnswer> where TKey : notnull
 {
-    private readonly OrderedDictionary<TKey, SortedDictionary<HospitalId, TAnswer>> _groups = [];
+    private readonly OrderedDictionary<TKey, Dictionary<HospitalId, TAnswer>> _groups = [];
 
     /// <summary>All hospitals that have answered.</summary>
-    public IEnumerable<HospitalId> Hospitals => _groups.Values.SelectMany(group => group.Keys);
+    public IEnumerable<HospitalId> Hospitals => _groups.Values.SelectMany(group => group.Keys.Order());
 
     /// <summary>Returns the number of the answer's group.</summary>
     public int Add(TKey key, HospitalId hospital, TAnswer answer)
@@ -28,7 +28,8 @@ internal sealed class Majority<TKey, TAnswer> where TKey : notnull
         if (_groups.Count == 0)
             return null;
         var (index, (key, answers)) = _groups.Index().MaxBy(group => group.Item.Value.Count);
-        return new Group(index, key, [.. answers.Keys], [.. answers.Values]);
+        ImmutableArray<HospitalId> hospitals = [.. answers.Keys.Order()];
+        return new Group(index, key, hospitals, [.. hospitals.Select(hospital => answers[hospital])]);
     }
 
     public sealed record Group(

@@ -11,7 +11,8 @@ public class MachineHost(IActorContext context)
 {
     private readonly ILoggingAdapter _log = context.GetLogger();
     private readonly Dictionary<Peer, IActorRef> _children = [];
-    private readonly Dictionary<IActorRef, Peer> _names = [];
+    // A child has one reference. Its own hash code would read its whole path, for each message.
+    private readonly Dictionary<IActorRef, Peer> _names = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Writes a machine's line to the log.</summary>
     public static void Write(ILoggingAdapter log, Effect.Log line)

@@ -18,9 +18,11 @@ internal static class SimulationSystem
     public const string Scheduler = "scheduler";
 
     // A simulation has no heartbeats, so it needs no dedicated threads. It may have a thousand hospitals.
-    private const string Dispatchers = """
-        fedactors.training-dispatcher { type = Dispatcher, executor = thread-pool-executor, throughput = 1 }
-        fedactors.masking-dispatcher { type = Dispatcher, executor = thread-pool-executor, throughput = 1 }
+    private const string DepthFirst = "\"FedActors.Simulation.Federation.DepthFirstExecutor, FedActors.Simulation\"";
+    private const string Dispatchers = $$"""
+        akka.actor.default-dispatcher.executor = {{DepthFirst}}
+        fedactors.training-dispatcher { type = Dispatcher, executor = {{DepthFirst}}, throughput = 1 }
+        fedactors.masking-dispatcher { type = Dispatcher, executor = {{DepthFirst}}, throughput = 1 }
         fedactors.aggregation-dispatcher { type = Dispatcher, executor = thread-pool-executor }
         fedactors.storage-dispatcher { type = Dispatcher, executor = thread-pool-executor }
         """;
