@@ -67,7 +67,8 @@ public sealed class LengthTests
         foreach (var table in Tables)
             runs.Add(await RunAsync(job, table));
 
-        foreach (var rounds in runs.SelectMany(run => run.Vectors).GroupBy(vector => vector.IsTraining))
+        var vectors = runs.SelectMany(run => run.Vectors);
+        foreach (var rounds in vectors.GroupBy(vector => (vector.IsTraining, vector.IsAboutFit)))
             Assert.That(rounds.Select(vector => (vector.WordBits, vector.Padded)).Distinct().Count(), Is.EqualTo(1));
         foreach (var equallyLong in runs.GroupBy(run => run.Vectors.Count))
             Assert.That(equallyLong.Select(run => run.Outcome).Distinct().Count(), Is.EqualTo(1));
@@ -114,7 +115,7 @@ public sealed class LengthTests
         {
             var round = history.Plan(all);
             var shape = history.Describe(round);
-            vectors.Add(new Vector(step.Iteration > 0, shape.WordBits, shape.Bytes, round.Code.Bytes));
+            vectors.Add(new Vector(step.Iteration > 0, step.IsAboutFit, shape.WordBits, shape.Bytes, round.Code.Bytes));
             var words = new byte[shape.Bytes];
             foreach (var (name, patients) in all.Zip(opened.Hospitals))
             {
@@ -147,7 +148,7 @@ public sealed class LengthTests
         public override string ToString() => Keys;
     }
 
-    private sealed record Vector(bool IsTraining, int WordBits, int Padded, int Unpadded);
+    private sealed record Vector(bool IsTraining, bool IsAboutFit, int WordBits, int Padded, int Unpadded);
 
     private sealed record Lengths(List<Vector> Vectors, int Outcome, int Model);
 

@@ -23,7 +23,7 @@ public static class OutcomeRoom
         var run = history.Run;
         var room = Least + (long)PerSettingCharacter * run.Compiled.Length + PerCell * run.Limits.MostCells;
         var hospitals = history.Rounds.Select(CountHospitals).DefaultIfEmpty().Max();
-        var numbers = run.Longest.Numbers + hospitals * run.Longest.PerHospital;
+        var numbers = Math.Max(run.Longest.Numbers, run.Longest.AboutFit) + hospitals * run.Longest.PerHospital;
         room += Math.Min(PerNumber * numbers, MostForNumbers);
         room += history.Rounds.Sum(MeasureRound);
         while (room < length)

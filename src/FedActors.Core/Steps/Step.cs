@@ -18,6 +18,10 @@ public abstract record Step(string Name)
     /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
     public int Iteration { get; init; }
 
+    /// <summary>Whether the step may add the Hessian of a regression. It is padded to
+    /// <see cref="VectorLengths.AboutFit"/>.</summary>
+    public bool IsAboutFit { get; init; }
+
     /// <summary>For a step that improves the model, or tests it between two such steps: that model, with everything
     /// that earlier sums have decided.</summary>
     public IJobModel? Model { get; init; }

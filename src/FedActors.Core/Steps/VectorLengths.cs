@@ -5,7 +5,7 @@ namespace FedActors.Core.Steps;
 /// <summary>
 /// The longest answers of an analysis, whatever the sums are. The hub sees the length of each vector, and sums can
 /// decide it: a histogram's bins follow from a deviation, and a rare value gets no coefficient. So a job pads all its
-/// vectors to two lengths, one for the rounds of training and one for all others.
+/// vectors to at most three lengths: for the rounds of training, for the sums about its fit, and for all others.
 /// </summary>
 /// <param name="Numbers">The largest <see cref="Step.Length"/> of a step that improves no model.</param>
 public readonly record struct VectorLengths(long Numbers)
@@ -22,6 +22,10 @@ public readonly record struct VectorLengths(long Numbers)
     /// <summary>The largest length of a step that improves the model.</summary>
     public long InTraining { get; init; }
 
+    /// <summary>The largest length of a step that is <see cref="Step.IsAboutFit"/>. It grows with the square of the
+    /// coefficients, and would turn each short round of a training into the transfer of a file.</summary>
+    public long AboutFit { get; init; }
+
     /// <summary>The most bytes of the job's weights with the state of their optimiser; 0 if no sum decides them.
     /// </summary>
     public long WeightBytes { get; init; }
@@ -34,6 +38,7 @@ public readonly record struct VectorLengths(long Numbers)
     {
         PerHospital = Math.Max(PerHospital, other.PerHospital),
         InTraining = Math.Max(InTraining, other.InTraining),
+        AboutFit = Math.Max(AboutFit, other.AboutFit),
         WeightBytes = Math.Max(WeightBytes, other.WeightBytes),
     };
 
@@ -43,6 +48,7 @@ public readonly record struct VectorLengths(long Numbers)
         var ofDropped = step.Noise is null ? 0 : 1;
         if (step.Iteration > 0 && InTraining > 0)
             return InTraining + ofDropped;
-        return Math.Clamp(Math.Max(Numbers, hospitals * PerHospital), Least, Most) + ofDropped;
+        var numbers = step.IsAboutFit ? Math.Max(Numbers, AboutFit) : Numbers;
+        return Math.Clamp(Math.Max(numbers, hospitals * PerHospital), Least, Most) + ofDropped;
     }
 }

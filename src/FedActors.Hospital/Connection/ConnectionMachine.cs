@@ -77,6 +77,9 @@ public sealed class ConnectionMachine(
 
     private const int OutboxLimit = 4096;
 
+    // An upload must not wait a round trip until the hub has confirmed a report, or the head of a record.
+    private const int MaxOpenPosts = 3;
+
     // How long the hub may wait for a message before it answers. Proxies cut connections that are silent for longer.
     // So each cut halves the time, and each answer adds the shortest time.
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
@@ -99,9 +102,9 @@ public sealed class ConnectionMachine(
 
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
     private readonly SessionLosses _losses = new();
+    private readonly List<SessionProtocol.Posted> _posts = [];                  // not answered yet
     private long _inboxNumber;
     private SessionProtocol.SessionHello? _hello;
-    private SessionProtocol.Posted? _posted;
     private SessionProtocol.MailWanted? _wanted;
     private Leader? _leader;
     private HubTime? _hubTime;
@@ -149,7 +152,7 @@ public sealed class ConnectionMachine(
     private SessionProtocol.SessionHello NewSession()
     {
         var nonce = SessionProtocol.NewNonce(random);
-        _posted = null;
+        _posts.Clear();
         _wanted = null;
         _outbox.Restart(null);
         return _hello = new SessionProtocol.SessionHello(hospital, nonce) { Version = SoftwareVersion.Text };
@@ -177,7 +180,7 @@ public sealed class ConnectionMachine(
 
     // Answers to questions of an earlier session no longer count.
     private bool IsOpen(SessionProtocol.ISessionQuestion question) => ReferenceEquals(question, _hello)
-        || ReferenceEquals(question, _posted) || ReferenceEquals(question, _wanted);
+        || ReferenceEquals(question, _wanted) || _posts.Exists(post => ReferenceEquals(post, question));
 
     // The hub's next offer may name a hospital that has just joined. So the new file must arrive before the offer.
     private void FetchMembersFirst(HubAnswered answered)
@@ -228,8 +231,8 @@ public sealed class ConnectionMachine(
                 else
                     Attach(challenge);
                 break;
-            case (SessionProtocol.Posted, SessionProtocol.Heard heard):
-                OnHeard(heard);
+            case (SessionProtocol.Posted post, SessionProtocol.Heard heard):
+                OnHeard(post, heard);
                 break;
             case (SessionProtocol.MailWanted, SessionProtocol.Mail mail):
                 OnMail(mail, answered.Uptime);
@@ -250,9 +253,9 @@ public sealed class ConnectionMachine(
         }
     }
 
-    private void OnHeard(SessionProtocol.Heard heard)
+    private void OnHeard(SessionProtocol.Posted post, SessionProtocol.Heard heard)
     {
-        _posted = null;
+        _posts.RemoveAll(open => ReferenceEquals(open, post));
         _outbox.Heard(heard.Number);
         Post();
         if (_wanted is null)
@@ -393,11 +396,18 @@ public sealed class ConnectionMachine(
         Effects.Add(new StartHubInbox(Inbox));
     }
 
+    // Each post repeats all unconfirmed pieces, so one may overtake another.
     private void Post()
     {
-        if (_posted is not null || _outbox.Batch() is not { IsEmpty: false } messages)
+        var isConnected = _wanted is not null && _logged is null;
+        if (_posts.Count >= (isConnected ? MaxOpenPosts : 1))
             return;
-        Ask(_posted = new(hospital, messages));
+        if (_outbox.Batch() is not [.., var newest] pieces)
+            return;
+        if (_posts.Exists(open => open.Messages[^1].Number >= newest.Number))
+            return;
+        _posts.Add(new SessionProtocol.Posted(hospital, pieces));
+        Ask(_posts[^1]);
     }
 
     private void AskForMail()

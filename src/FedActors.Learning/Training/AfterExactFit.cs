@@ -18,9 +18,13 @@ internal sealed class AfterExactFit(TrainedRegression regression, Func<State, Tr
 
     public State Start(State before) => part.Start(before);
 
-    public Step? NextStep(State state) => part.NextStep(state) is SumStep step
-        ? jobIn(state).Ask(step.Name, new JudgedQuestion(regression, state, (ITableQuestion)step.Question))
-        : null;
+    public Step? NextStep(State state)
+    {
+        if (part.NextStep(state) is not SumStep step)
+            return null;
+        var judged = new JudgedQuestion(regression, state, (ITableQuestion)step.Question);
+        return jobIn(state).Ask(step.Name, judged) with { IsAboutFit = step.IsAboutFit };
+    }
 
     public State Update(State state, OpenSum sum) => part.Update(state, sum);
 

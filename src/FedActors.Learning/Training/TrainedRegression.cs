@@ -58,8 +58,9 @@ public sealed class TrainedRegression : IAnalysis
             var widest = _job.Widen().Model;
             var methods = ListLongestMethods(widest).ToList();
             var search = methods.Max(method => method.Likelihood.MeasureSearch());
-            return VectorLengths.OfReals(methods.Max(method => method.MeasureLongest())) with
+            return new VectorLengths
             {
+                AboutFit = WideNumbers.MeasureMany(methods.Max(method => method.MeasureLongest())),
                 InTraining = IsExact ? WideNumbers.Measure(search) : 0,
                 WeightBytes = (long)widest.Layout.Length * widest.Element.Size(),
             };
@@ -93,9 +94,9 @@ public sealed class TrainedRegression : IAnalysis
         var fit = _fitting.Read(state);
         return fit.Stage switch
         {
-            FitStage.Moments => decided.Ask("moments", question),
+            FitStage.Moments => decided.Ask("moments", question) with { IsAboutFit = true },
             FitStage.Search => decided.Ask("fit", question) with { Iteration = fit.Search!.Sums + 1, Model = decided },
-            _ => decided.Ask(state.Sums == 0 ? "check" : "errors", question),
+            _ => decided.Ask(state.Sums == 0 ? "check" : "errors", question) with { IsAboutFit = true },
         };
     }
 

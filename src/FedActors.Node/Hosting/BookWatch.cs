@@ -14,7 +14,9 @@ namespace FedActors.Node.Hosting;
 internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogger<BookWatch> log)
     : IHostedService, IAsyncDisposable
 {
-    // A job adds releases all the time. They are announced when it rests, and otherwise after so many looks.
+    // A job adds releases all the time. They are announced when it has rested, and otherwise after so many looks. An
+    // announcement between two rounds could delay the next offer by a round trip.
+    private const int LooksOfRest = 8;
     private const int MostLooksForReleases = 20;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
@@ -26,6 +28,7 @@ internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogg
     private StudyBook? _book;
     private long _releasedBytes;
     private int _unannouncedLooks;
+    private int _quietLooks;
     private long _logged;
     private long _saved;
     private FaultNumber? _trouble;
@@ -146,7 +149,9 @@ internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogg
         _releasedBytes = bytes;
         if (!hasGrown && _unannouncedLooks == 0)
             return false;
-        if (hasGrown && ++_unannouncedLooks < MostLooksForReleases)
+        _unannouncedLooks++;
+        _quietLooks = hasGrown ? 0 : _quietLooks + 1;
+        if (_quietLooks < LooksOfRest && _unannouncedLooks < MostLooksForReleases)
             return false;
         _unannouncedLooks = 0;
         return true;

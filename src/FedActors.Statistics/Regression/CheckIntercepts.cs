@@ -42,7 +42,7 @@ public sealed class CheckIntercepts(JobContext job, Func<State, CheckedFit> fitI
         var point = fit.Search!.Point;
         var question = TableQuestion.AskForReals(Derivatives.Measure(method.Parameters), async (patients, stop) =>
             method.Differentiate(await input.Read(patients, stop), fit, point).ToNumbers());
-        return new SumStep("intercepts", job, question);
+        return new SumStep("intercepts", job, question) { IsAboutFit = true };
     }
 
     public State Update(State state, OpenSum sum) =>

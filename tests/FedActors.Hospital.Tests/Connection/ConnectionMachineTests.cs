@@ -49,6 +49,31 @@ public sealed class ConnectionMachineTests : IDisposable
     }
 
     [Test]
+    public void An_answer_does_not_wait_for_the_confirmation_of_an_earlier_one_and_may_overtake_it()
+    {
+        AttachTo(term: 1);
+        Handle(Ready, Inbox);
+        var first = Last<Posted>();
+
+        Handle(Ready, Inbox);
+
+        Assert.That(Last<Posted>().Messages.Select(piece => piece.Number), Is.EqualTo([2, 3]));
+        Assert.That(Answer<Posted>(new Heard(3)), Has.None.InstanceOf<AskHub>());
+        Assert.That(Handle(new HubAnswered(first, new Heard(2), default)), Has.None.InstanceOf<AskHub>());
+    }
+
+    [Test]
+    public void A_hub_that_confirms_nothing_has_at_most_three_open_posts()
+    {
+        AttachTo(term: 1);
+
+        var effects = Enumerable.Range(0, 10).SelectMany(_ => Handle(Ready, Inbox));
+
+        Assert.That(effects.OfType<AskHub>().ToList(), Has.Count.EqualTo(3));
+        Assert.That(Answer<Posted>(new Heard(4)), Has.One.InstanceOf<AskHub>());
+    }
+
+    [Test]
     public void A_late_answer_of_a_former_leaders_inbox_does_not_reach_the_new_leader()
     {
         AttachTo(term: 1);

@@ -109,26 +109,6 @@ public sealed class BlindHubTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(_federation.WriteJob())));
     }
 
-    // Only the first hospital also sends progress. The fault simulator counts the flushes.
-    [Test]
-    public async Task A_direct_round_is_one_message_and_one_request_in_each_direction()
-    {
-        var paris = new HospitalId("paris");
-
-        await RunAsync("training.rounds = 20");
-
-        var messages = _tap.Pieces.Where(piece => piece.Hospital == paris).DistinctBy(
-            piece => (piece.IsUp, piece.Number))
-            .Select(TappedHub.Read).OfType<IRoundMessage>().Where(message => message.Id.Round is >= 2 and <= 20);
-        Assert.That(messages.Select(message => message.GetType().Name),
-            Is.EqualTo(Enumerable.Repeat((string[])["Offered", "Upload"], 19).SelectMany(pair => pair)));
-
-        // A hospital also asks again if the hub has been silent for long.
-        var requests = string.Concat(_tap.Requests.Where(request => request.Hospital == paris)
-            .Select(request => request is SessionProtocol.Posted ? 'P' : 'm'));
-        Assert.That(requests, Does.Contain("mPmPmP"));
-    }
-
     private static RoundProtocol.Offered FlipBit(RoundProtocol.Offered offered)
     {
         if (offered.Previous is not { } sum)

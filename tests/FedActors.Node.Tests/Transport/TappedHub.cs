@@ -35,6 +35,9 @@ internal sealed class TappedHub : IAsyncDisposable
 
     public Func<RoundProtocol.Offered, RoundProtocol.Offered> Change { get; set; } = same => same;
 
+    /// <summary>Gets each request on its arrival. The hub's answer waits for the returned task.</summary>
+    public Func<SessionProtocol.ISessionQuestion, Task> HoldAnswer { get; set; } = _ => Task.CompletedTask;
+
     public static async Task<TappedHub> OpenAsync(Office office, NodeHost hub)
     {
         var tap = new TappedHub(office.Open(LocalFederation.Hub));
@@ -60,7 +63,9 @@ internal sealed class TappedHub : IAsyncDisposable
         Requests.Enqueue(question);
         foreach (var piece in (question as Posted)?.Messages ?? [])
             Pieces.Enqueue(piece);
+        var hold = HoldAnswer(question);
         var answer = await gateway.Ask<object>(question, TimeSpan.FromMinutes(1));
+        await hold;
         return answer is Mail mail ? mail with { Messages = [.. mail.Messages.Select(Pass)] } : answer;
     }
 
