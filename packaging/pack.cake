@@ -56,7 +56,9 @@ Task("Tool").IsDependentOn("Archives").Does(() =>
     Compile("pack", "src/FedActors.Cli", "-p:AsTool=true", $"-p:Notices={notices}", "--output", packages);
 });
 
-Task("Pack").IsDependentOn("Tool").IsDependentOn("Encoder").Does(() =>
+Task("Library").IsDependentOn("PartsList").Does(() => Compile("pack", "packaging/library", "--output", packages));
+
+Task("Pack").IsDependentOn("Tool").IsDependentOn("Library").IsDependentOn("Encoder").Does(() =>
 {
     Run("python3", "python/build_wheel.py", packages);
     Run("env", "--chdir", packages, "R", "CMD", "build", MakeAbsolute(Directory("r")).FullPath);

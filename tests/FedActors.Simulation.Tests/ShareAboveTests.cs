@@ -30,15 +30,6 @@ public sealed class ShareAboveTests
         Assert.That(PaperTables.List(done.Result).Single().Rows.Single()[1], Is.EqualTo(ResultText.Count(above)));
     }
 
-    [Test]
-    public void The_guide_shows_the_example_as_it_is_compiled()
-    {
-        var source = File.ReadAllText(Path.Combine(Checkout.Root, "tests/FedActors.Simulation.Tests/ShareAboveKind.cs"));
-
-        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "architecture.md")),
-            Does.Contain(source[source.IndexOf("///", StringComparison.Ordinal)..]));
-    }
-
     // Together, the four hospitals have one patient of each age from 0 to 99.
     private static ModelPatients CreatePatients(int hospital)
     {

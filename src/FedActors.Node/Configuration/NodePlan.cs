@@ -41,6 +41,9 @@ public sealed record NodePlan(
     /// <summary>Whether the system can accept TLS 1.3. No file sets this.</summary>
     public bool HasTls13Server { get; init; } = TlsVersion.SystemHasTls13Server();
 
+    /// <summary>The management endpoint; null if it is off.</summary>
+    public ManagementPlan? Management => Hub?.Management ?? Hospital?.Management;
+
     /// <summary>The same node for the code of a hospital.</summary>
     /// <exception cref="FaultException">The node is a hub.</exception>
     public HospitalNode AsHospital() =>

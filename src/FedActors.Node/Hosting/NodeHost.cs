@@ -19,23 +19,13 @@ using Microsoft.Extensions.Logging;
 namespace FedActors.Node.Hosting;
 
 /// <summary>
-/// A hub or a hospital on .NET's Generic Host. The host handles signals. It starts the role, the actors and then the
-/// management endpoint, and stops them in the opposite order. The node file is its only configuration.
+/// The host of <c>fedactors-node</c>. It handles signals, writes the log, and waits for the node's admission. The node
+/// itself comes from <see cref="NodeHosting"/>, as in any other host. The node file is its only configuration.
 /// </summary>
 public sealed class NodeHost : IAsyncDisposable
 {
-    private const string AkkaSettings = """
-        akka.loglevel = INFO
-        # On a busy machine, Akka's defaults of 5 to 20 seconds would end a start that is merely slow.
-        akka.logger-startup-timeout = 30m
-        akka.actor.creation-timeout = 30m
-        akka.remote.startup-timeout = 30m
-        # The default of 10 ms costs an idle node five percent of a core. No timer of a node needs to be more precise.
-        akka.scheduler.tick-duration = 100ms
-        """;
-
-    // A client that watches a job never ends its request. This limit does not apply to Akka's hand-over.
-    private static readonly TimeSpan TimeForLastRequests = TimeSpan.FromSeconds(1);
+    // This limit does not apply to Akka's hand-over.
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan StartReportInterval = TimeSpan.FromSeconds(10);
 
@@ -49,14 +39,12 @@ public sealed class NodeHost : IAsyncDisposable
         _plan = plan;
         // Unlike the default builders, this one reads no appsettings.json and no environment variables.
         var builder = new HostBuilder()
-            .ConfigureHostOptions(options => options.ShutdownTimeout = TimeForLastRequests)
+            .ConfigureHostOptions(options => options.ShutdownTimeout = ShutdownTimeout)
             .ConfigureLogging(AddLog)
-            .ConfigureServices(services => services.AddSingleton(plan).AddSingleton(clock).AddSingleton(trainers))
+            .ConfigureServices(services => services.AddSingleton(clock).AddSingleton(trainers))
             .ConfigureServices(AddServices);
         if (listener is not null)
             builder.ConfigureLogging(logging => logging.AddProvider(listener));
-        if ((plan.Hub?.Management ?? plan.Hospital?.Management) is { } management)
-            ManagementEndpoint.AddTo(builder, management);
         _host = builder.Build();
     }
 
@@ -145,51 +133,14 @@ public sealed class NodeHost : IAsyncDisposable
     {
         // This does nothing unless Windows has started the program as a service.
         services.AddWindowsService(service => service.ServiceName = "fedactors-node");
-        services.AddSingleton(provider => _plan.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IPeopleRoutes, PeopleRoutes>();
-        services.AddHealthChecks().AddCheck<DiskCheck>("disk").AddCheck<MembershipCheck>("membership");
-        if (_plan.Role == NodeRole.Hub)
+        services.AddAkka(NodeHosting.SystemName, (akka, provider) =>
         {
-            AddRole<HubRole, HubCheck>(services);
-            services.AddSingleton<INeeds, StuckJobs>();
-        }
-        else
-        {
-            AddRole<HospitalRole, HospitalCheck>(services);
-            services.AddSingleton<INeeds, WaitingApprovals>().AddHostedService<SnapshotSweep>();
-            services.AddHostedService<BookWatch>();
-            services.AddSingleton<IRunningHospital, RunningHospital>();
-            services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
-        }
-        if (_plan.Webhook is not null)
-            services.AddHostedService<Webhook>();
-        services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipChores>();
-        if (_plan.Monitoring is null)
-            return;
-        ProbeRoutes.AddServices(services);
-        services.AddHostedService<MonitoringEndpoint>();
-    }
-
-    private void AddRole<TRole, TCheck>(IServiceCollection services)
-        where TRole : class, IRole
-        where TCheck : FaultCheck
-    {
-        services.AddSingleton<TRole>().AddSingleton<TCheck>();
-        services.AddHealthChecks().AddCheck<TCheck>(Names.Of(_plan.Role));
-        var isOutsideHub = _plan.Hub is null && Cluster is null;
-        services.AddAkka(isOutsideHub ? "fedactors-site" : HubCluster.Name, (akka, provider) =>
-        {
-            var role = provider.GetRequiredService<TRole>();
-            akka.AddHocon(Reference.Config, HoconAddMode.Prepend)
-                .AddHocon(AkkaLogger.Config, HoconAddMode.Prepend)
-                .AddHocon($"{AkkaSettings}\n{TestSettings.Value}", HoconAddMode.Prepend);
-            role.Configure(akka);
-            akka.WithActors((system, _) =>
-            {
-                _system = system;
-                return role.StartAsync(system);
-            });
+            akka.WithActors((system, _) => _system = system);
+            akka.WithFedActorsNode(provider);
+            if (TestSettings.Value is { } settings)
+                akka.AddHocon(settings, HoconAddMode.Prepend);
         });
+        services.AddFedActorsNode(_plan);
     }
 
     private async Task StartHostAsync()
@@ -202,18 +153,11 @@ public sealed class NodeHost : IAsyncDisposable
         {
             await _host.StartAsync();
         }
-        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
+        // The actor system opens the cluster's port when it is created.
+        catch (Exception e) when (_system is null && Cluster is not null && PortTrouble.FindCause(e) is { } cause)
         {
-            // The actor system opens the cluster's port when it is created. The management port comes last.
-            if (_system is null && Cluster is not null)
-                throw PortTrouble.Explain(cause, Cluster.Self.Port);
-            if (_system is not null && Services.GetService<ManagementEndpoint>() is { } closed)
-                throw closed.Explain(cause);
-            throw;
+            throw PortTrouble.Explain(cause, Cluster.Self.Port);
         }
         Operators = Services.GetService<HubRole>()?.Operators;
-        if (Services.GetService<ManagementEndpoint>() is { } endpoint)
-            log.LogInformation(LogEvents.Listening + " The management endpoint listens on port {Port} of this machine",
-                endpoint.Address.Port);
     }
 }

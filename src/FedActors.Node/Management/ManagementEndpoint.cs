@@ -5,13 +5,16 @@ using FedActors.Node.Faults;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Logs;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace FedActors.Node.Management;
 
@@ -19,50 +22,59 @@ namespace FedActors.Node.Management;
 /// Offers the <see cref="ProbeRoutes"/>. A hub also offers the <see cref="OperatorRoutes"/>. The endpoint has no login.
 /// So it listens only on loopback, behind the <see cref="RequestGuard"/>.
 /// </summary>
-internal sealed class ManagementEndpoint
+internal sealed class ManagementEndpoint(
+    NodePlan plan, MemberIdentity identity, ProbeRoutes probes, ILogger<RequestGuard> log, HubRole? hub = null)
+    : IHostedService, IAsyncDisposable
 {
-    private readonly NodeRole _role;
+    // A client that watches a job never ends its request.
+    private static readonly TimeSpan TimeForLastRequests = TimeSpan.FromSeconds(1);
 
-    public ManagementEndpoint(NodePlan plan, ManagementPlan management, MemberIdentity identity)
+    /// <summary>A web server of its own, because the node's host may have one. Null before the start.</summary>
+    public WebApplication? Web { get; private set; }
+
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
-        _role = plan.Role;
+        var management = plan.Management!;
         var port = management.Port ?? plan.Hub!.ManagementPortBeside(plan.Hub.Address ?? identity.HubAddress);
-        Address = new IPEndPoint(management.Listen, port);
+        var address = new IPEndPoint(management.Listen, port);
+        Web = Build(address);
+        try
+        {
+            await Web.StartAsync(cancellationToken);
+        }
+        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
+        {
+            var key = $"node.{Names.Of(plan.Role)}.management.port";
+            throw new FaultException(new Fault(NodeFaults.PortInUse,
+                $"The management endpoint cannot listen: {cause.Message.TrimEnd('.')}.", $"{address}",
+                $"Stop the program that uses the port, or set another one in {key}."));
+        }
+        log.LogInformation(LogEvents.Listening + " The management endpoint listens on port {Port} of this machine", port);
     }
 
-    public IPEndPoint Address { get; }
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        Web?.StopAsync(cancellationToken) ?? Task.CompletedTask;
 
-    /// <summary>Adds the web server to a host. No environment variable can configure it.</summary>
-    public static void AddTo(IHostBuilder host, ManagementPlan management) => host.ConfigureWebHost(
-        web => web.UseKestrelCore().ConfigureKestrel(Listen)
-            .ConfigureServices(services => AddServices(services, management))
-            .Configure(app => app.UseRouting().UseMiddleware<RequestGuard>().UseEndpoints(MapRoutes)),
-        options => options.SuppressEnvironmentConfiguration = true);
+    public ValueTask DisposeAsync() => Web?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    /// <summary>Explains why the endpoint cannot listen.</summary>
-    public FaultException Explain(SocketException cause) => new(new Fault(NodeFaults.PortInUse,
-        $"The management endpoint cannot listen: {cause.Message.TrimEnd('.')}.", $"{Address}",
-        $"Stop the program that uses the port, or set another one in node.{Names.Of(_role)}.management.port."));
-
-    private static void Listen(KestrelServerOptions kestrel)
+    // No environment variable can configure an empty builder.
+    private WebApplication Build(IPEndPoint address)
     {
-        var endpoint = kestrel.ApplicationServices.GetRequiredService<ManagementEndpoint>();
-        kestrel.AddServerHeader = false;
-        kestrel.Limits.MaxRequestBodySize = OperatorRoutes.LongestBody;
-        kestrel.Listen(endpoint.Address, options => options.Protocols = HttpProtocols.Http1);
-    }
-
-    private static void AddServices(IServiceCollection services, ManagementPlan management)
-    {
-        services.AddSingleton(management).AddSingleton<ManagementEndpoint>();
-        ProbeRoutes.AddServices(services);
-        OperatorRoutes.AddServices(services);
-    }
-
-    private static void MapRoutes(IEndpointRouteBuilder routes)
-    {
-        routes.ServiceProvider.GetRequiredService<ProbeRoutes>().AddTo(routes, fault => $"{fault}");
-        if (routes.ServiceProvider.GetService<HubRole>() is { } hub)
-            new OperatorRoutes(routes, hub.Operators).AddAll();
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            kestrel.AddServerHeader = false;
+            kestrel.Limits.MaxRequestBodySize = OperatorRoutes.LongestBody;
+            kestrel.Listen(address, options => options.Protocols = HttpProtocols.Http1);
+        });
+        builder.Services.AddSingleton<IHostLifetime, WithoutSignals>();
+        builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeForLastRequests);
+        OperatorRoutes.AddServices(builder.Services);
+        var web = builder.Build();
+        web.UseRouting().Use(next => new RequestGuard(next, plan, log).InvokeAsync);
+        probes.AddTo(web, fault => $"{fault}");
+        if (hub is not null)
+            new OperatorRoutes(web, hub.Operators).AddAll();
+        return web;
     }
 }

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 
@@ -22,12 +21,11 @@ internal sealed class ProbeRoutes(NodePlan plan, NodeHealth health, NodeGauges g
 
     private static readonly string[] Methods = [HttpMethods.Get, HttpMethods.Head];
 
-    /// <summary>Each endpoint calls this. They share the services.</summary>
     public static void AddServices(IServiceCollection services)
     {
-        services.TryAddSingleton(_ => CollectMetrics());
-        services.TryAddSingleton<NodeGauges>();
-        services.TryAddSingleton<ProbeRoutes>();
+        services.AddSingleton(_ => CollectMetrics());
+        services.AddSingleton<NodeGauges>();
+        services.AddSingleton<ProbeRoutes>();
         services.AddHostedService(provider => provider.GetRequiredService<NodeGauges>());
     }
 

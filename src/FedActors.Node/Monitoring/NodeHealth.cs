@@ -7,13 +7,16 @@ namespace FedActors.Node.Monitoring;
 /// <summary>Runs the node's health checks. They run only on request, so an idle node stays idle.</summary>
 public sealed class NodeHealth(HealthCheckService checks)
 {
+    /// <summary>Marks the node's own checks. Its host may have others.</summary>
+    public const string Tag = "fedactors";
+
     /// <summary>Whether the last call of <see cref="CheckAsync"/> found no fault.</summary>
     public bool WasReady { get; private set; }
 
     /// <summary>Finds the reasons why the node cannot do its work now. There are none if it can.</summary>
     public async Task<ImmutableArray<Fault>> CheckAsync(CancellationToken cancel)
     {
-        var faults = ListFaults(await checks.CheckHealthAsync(cancel));
+        var faults = ListFaults(await checks.CheckHealthAsync(check => check.Tags.Contains(Tag), cancel));
         WasReady = faults.IsEmpty;
         return faults;
     }

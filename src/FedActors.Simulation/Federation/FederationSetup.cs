@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning;
@@ -27,6 +28,9 @@ public sealed record FederationSetup
 
     /// <summary>Held-out patients on which the simulation tests the models of a training; null for no test.</summary>
     public Func<ModelDesign, PatientTable>? Judged { get; init; }
+
+    /// <summary>The disconnections and crashes of hospitals.</summary>
+    public ImmutableArray<Outage> Outages { get; init; } = [];
 
     /// <summary>Whether the hospitals mask and sign. Null: as <see cref="UsesMasks"/> says.</summary>
     public bool? Masks { get; init; }

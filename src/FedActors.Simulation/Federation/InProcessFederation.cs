@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
@@ -34,6 +35,7 @@ public sealed class InProcessFederation : IAsyncDisposable
 
     private readonly FederationSetup _setup;
     private readonly IReadOnlyDictionary<HospitalId, IHospitalData> _patients;
+    private readonly StudyReader _reader;
     private readonly SimulatedStudy _study;
     private readonly ThrowawayConsortium _consortium;
     private readonly bool _usesMasks;
@@ -41,10 +43,11 @@ public sealed class InProcessFederation : IAsyncDisposable
     private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ActorSystem _system;
-    private readonly Dictionary<HospitalId, IActorRef> _agents = [];
+    private readonly ConcurrentDictionary<HospitalId, IActorRef> _agents = [];
     private readonly SimulatedHospitals _hospitals;
     private IActorRef _follower = ActorRefs.Nobody;
     private IActorRef _scheduler = ActorRefs.Nobody;
+    private int _restarts;
 
     private InProcessFederation(
         CompiledJob job, IReadOnlyDictionary<HospitalId, IHospitalData> hospitals, FederationSetup setup)
@@ -53,15 +56,15 @@ public sealed class InProcessFederation : IAsyncDisposable
         _setup = setup with { Analyses = EarlierModel.Continue(context, setup.Analyses) };
         _patients = hospitals;
         ImmutableArray<HospitalId> roster = [.. hospitals.Keys.Order()];
-        var reader = new StudyReader(_setup.Analyses);
-        _study = new SimulatedStudy(WithLongDeadlines(context), roster, reader);
+        _reader = new StudyReader(_setup.Analyses);
+        _study = new SimulatedStudy(WithLongDeadlines(context), roster, _reader);
         _consortium = ThrowawayConsortium.Of(roster, _study.Researcher);
         _usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
         _folds = new SharedUpdates(_study.JobName, setup.Storage.Hospitals, history => _follower.Tell(history));
-        _hospitals = new SimulatedHospitals(_agents, _study, haveBooks: _usesMasks);
+        _hospitals = new SimulatedHospitals(_agents, _study, haveBooks: _usesMasks, setup.Outages, Restart);
         _system = SimulationSystem.Create(setup.Storage.Hub);
         foreach (var hospital in roster)
-            _agents[hospital] = StartHospital(hospital, reader);
+            _agents[hospital] = StartHospital(hospital, $"hospital-{hospital.FileName}");
     }
 
     /// <summary>Starts the hospitals. They wait for <see cref="RunAsync"/>.</summary>
@@ -125,7 +128,7 @@ public sealed class InProcessFederation : IAsyncDisposable
             await patients.DisposeAsync();
     }
 
-    // Hospitals of one process cannot go away. On a busy machine they may be slow, and must not drop out for that.
+    // On a busy machine, the hospitals of one process may be slow. They must not drop out for that.
     private static JobContext WithLongDeadlines(JobContext job)
     {
         var terms = job.Terms;
@@ -136,7 +139,7 @@ public sealed class InProcessFederation : IAsyncDisposable
         static TimeSpan Lengthen(TimeSpan time) => time > TimeSpan.FromDays(1) ? time : TimeSpan.FromDays(1);
     }
 
-    private IActorRef StartHospital(HospitalId hospital, StudyReader reader)
+    private IActorRef StartHospital(HospitalId hospital, string actorName)
     {
         var security = _consortium.SecurityOf(hospital);
         var site = new HospitalSite(hospital, _patients[hospital], security, CreateAnalysis)
@@ -151,14 +154,23 @@ public sealed class InProcessFederation : IAsyncDisposable
         if (_usesMasks)
         {
             var book = _study.Approve(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
-            site = site with { Studies = new SiteStudies(book, reader, TimeProvider.System), Releases = _hospitals };
+            site = site with { Studies = new SiteStudies(book, _reader, TimeProvider.System), Releases = _hospitals };
         }
         else
         {
             var permit = new Permit(_study.Study, _study.Job, Snapshot: default);
             site = site with { FixedPermit = permit, Protect = () => new NoProtection() };
         }
-        return _system.ActorOf(HospitalAgent.Props(site, MemoryJournal), $"hospital-{hospital.FileName}");
+        return _system.ActorOf(HospitalAgent.Props(site, MemoryJournal), actorName);
+    }
+
+    private void Restart(HospitalId hospital)
+    {
+        var crashed = _agents[hospital];
+        var restarted = StartHospital(hospital, $"restart-{Interlocked.Increment(ref _restarts)}");
+        _follower.Tell(new JobFollower.Replaced(crashed, restarted));
+        _system.Stop(crashed);
+        _agents[hospital] = restarted;
     }
 
     private IActorRef StartHub()
@@ -184,7 +196,7 @@ public sealed class InProcessFederation : IAsyncDisposable
 
     private void CollectGarbage(FederationNews news)
     {
-        if (news is FederationNews.RoundEnded ended && ended.Round.BytesDown / _agents.Count > LargeSumBytes)
+        if (news is FederationNews.RoundEnded ended && ended.Round.BytesDown / _patients.Count > LargeSumBytes)
             GC.Collect(2, GCCollectionMode.Forced, blocking: true);
     }
 

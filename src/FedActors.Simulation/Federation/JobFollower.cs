@@ -16,6 +16,9 @@ internal sealed class JobFollower : ReceiveActor
     /// <summary>Run → follower. The job cannot go on without one of these actors.</summary>
     public sealed record WatchAll(ImmutableArray<IActorRef> Actors);
 
+    /// <summary>Run → follower. The run stops this agent on purpose.</summary>
+    public sealed record Replaced(IActorRef Crashed, IActorRef Restarted);
+
     private readonly Action<FederationNews> _watch;
     private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end;
     private readonly List<CommittedSum> _committed = [];
@@ -33,6 +36,11 @@ internal sealed class JobFollower : ReceiveActor
         {
             foreach (var actor in all.Actors)
                 Context.Watch(actor);
+        });
+        Receive<Replaced>(agent =>
+        {
+            Context.Unwatch(agent.Crashed);
+            Context.Watch(agent.Restarted);
         });
         Receive<JobProtocol.IJobMessage>(Follow);
         Receive<JobHistory>(history =>

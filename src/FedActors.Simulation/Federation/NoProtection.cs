@@ -26,6 +26,7 @@ internal sealed class NoProtection : ISumProtection
         var wanted = (KeyProtocol.HelloWanted)message;
         var hello = new Hello(call.Job.Hash, call.Hospital, new(default, default), lastRound, Reviews: false, null);
         _hasGreeted = true;
+        call.Tell(new SessionNews.NewGeneration());
         call.Reply(new KeyProtocol.HelloSent(wanted.Id, wanted.Ticket, hello));
     }
 

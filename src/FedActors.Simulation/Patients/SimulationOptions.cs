@@ -3,6 +3,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Data.Queries;
 using FedActors.Learning;
 using FedActors.Protocol.Studies;
+using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
@@ -44,6 +45,12 @@ public sealed record SimulationOptions(
 
     /// <summary>Takes the place of the job's query; null for none.</summary>
     public DataFrame? Frame { get; init; }
+
+    /// <inheritdoc cref="FederationSetup.Outages"/>
+    public ImmutableArray<Outage> Outages { get; init; } = [];
+
+    /// <summary>Hears of each round and each lost attempt, one at a time.</summary>
+    public Action<FederationNews> Watch { get; init; } = _ => { };
 
     /// <summary>The folder for the results of the job with this name.</summary>
     public string FolderOf(string job) => OutDirectory ?? Path.Combine("out", job);

@@ -119,6 +119,7 @@ public sealed class SimulationRun
             Privacy = privacy,
             Start = _job.Start,
             Masks = masks,
+            Outages = _options.Outages,
         };
         var scratch = Directory.CreateTempSubdirectory("fedactors-");
         try
@@ -130,7 +131,7 @@ public sealed class SimulationRun
                 one => one.Hospital, IHospitalData (one) => _findings.Watch(one, trainers[one.Hospital]));
             await using var federation = InProcessFederation.Start(
                 _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.AddTo(setup) ?? setup);
-            var finished = await federation.RunAsync(news => _comparison?.Follow(news), cancel);
+            var finished = await federation.RunAsync(Follow, cancel);
             foreach (var warning in _scriptWarnings.Distinct())
                 finished = finished with { Result = finished.Result.Warn(TrainingFaults.ScriptRemembers, warning) };
             return finished;
@@ -139,6 +140,12 @@ public sealed class SimulationRun
         {
             scratch.Delete(recursive: true);
         }
+    }
+
+    private void Follow(FederationNews news)
+    {
+        _comparison?.Follow(news);
+        _options.Watch(news);
     }
 
     // The scripts of all hospitals often say the same.

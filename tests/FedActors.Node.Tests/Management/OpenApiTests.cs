@@ -1,10 +1,12 @@
 using System.Text.RegularExpressions;
+using FedActors.Node.Management;
 using FedActors.Node.Roles;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Tests.Management;
 
@@ -35,8 +37,9 @@ public sealed partial class OpenApiTests
         people.AddServices(builder.Services);
         await using var publicPort = builder.Build();
         people.AddTo(publicPort, hub.Operators!);
+        var management = hub.Services.GetServices<IHostedService>().OfType<ManagementEndpoint>().Single();
 
-        var routes = ListRoutes(hub.Services).Union(ListRoutes(publicPort.Services));
+        var routes = ListRoutes(management.Web!.Services).Union(ListRoutes(publicPort.Services));
 
         var described = OpenApiDocument.ListOperations("commands").Concat(OpenApiDocument.ListOperations("probes"));
         Assert.That(routes, Is.EquivalentTo(described));

@@ -1,0 +1,122 @@
+using Akka.Actor;
+using Akka.Hosting;
+using FedActors.Data;
+using FedActors.Hospital.Consoles;
+using FedActors.Node.Configuration;
+using FedActors.Node.Management;
+using FedActors.Node.Monitoring;
+using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Logs;
+using FedActors.Runtime.Transport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace FedActors.Node.Hosting;
+
+/// <summary>Runs a hub or a hospital in a .NET Generic Host, with Akka.Hosting. The node file decides which.</summary>
+/// <example><code>
+/// builder.Services
+///     .AddAkka(NodeHosting.SystemName, (akka, services) => akka.WithFedActorsNode(services))
+///     .AddFedActorsNode("hospital.conf");
+/// </code></example>
+public static class NodeHosting
+{
+    /// <summary>The name of the actor system. All members of a cluster must have the same one.</summary>
+    public const string SystemName = HubCluster.Name;
+
+    private const string AkkaSettings = """
+        akka.loglevel = INFO
+        # On a busy machine, Akka's defaults of 5 to 20 seconds would end a start that is merely slow.
+        akka.logger-startup-timeout = 30m
+        akka.actor.creation-timeout = 30m
+        akka.remote.startup-timeout = 30m
+        # The default of 10 ms costs an idle node five percent of a core. No timer of a node needs to be more precise.
+        akka.scheduler.tick-duration = 100ms
+        """;
+
+    /// <summary>Adds the node's journal, cluster and actors to the host's actor system.</summary>
+    /// <param name="services">The host's services, with those of
+    /// <see cref="AddFedActorsNode(IServiceCollection, string, string[])"/>.</param>
+    /// <exception cref="FaultException">The node's identity, patients, policy or storage cannot be used.</exception>
+    public static AkkaConfigurationBuilder WithFedActorsNode(
+        this AkkaConfigurationBuilder akka, IServiceProvider services)
+    {
+        var plan = services.GetService<NodePlan>()
+            ?? throw new InvalidOperationException($"Call {nameof(AddFedActorsNode)} after AddAkka.");
+        IRole role = plan.Role == NodeRole.Hub
+            ? services.GetRequiredService<HubRole>()
+            : services.GetRequiredService<HospitalRole>();
+        akka.AddHocon(Reference.Config, HoconAddMode.Prepend)
+            .AddHocon(AkkaLogger.Config, HoconAddMode.Prepend)
+            .AddHocon(AkkaSettings, HoconAddMode.Prepend);
+        role.Configure(akka);
+        return akka.WithActors((system, _) => system.Name == SystemName
+            ? role.StartAsync(system)
+            : throw new InvalidOperationException($"Give AddAkka the name {nameof(NodeHosting)}.{nameof(SystemName)}."));
+    }
+
+    /// <summary>Adds the node's services: its identity, health checks, console and endpoints. They start after the
+    /// actors and stop before them, so call <c>AddAkka</c> first.</summary>
+    /// <param name="nodeFile">The path of a hub's or a hospital's HOCON file.</param>
+    /// <param name="overrides">Each replaces one key of the file, as KEY=VALUE.</param>
+    /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
+    public static IServiceCollection AddFedActorsNode(
+        this IServiceCollection services, string nodeFile, params string[] overrides)
+    {
+        InvariantGlobalization.Require();
+        return services.AddFedActorsNode(NodeFile.Read(nodeFile, overrides));
+    }
+
+    /// <summary>The same for a node file that has been read.</summary>
+    internal static IServiceCollection AddFedActorsNode(this IServiceCollection services, NodePlan plan)
+    {
+        if (!services.Any(service => service.ServiceType == typeof(ActorSystem)))
+            throw new InvalidOperationException($"Call {nameof(AddFedActorsNode)} after AddAkka.");
+        services.TryAddSingleton(TimeProvider.System);
+        services.TryAddSingleton<TrainerFactory>(HospitalTrainers.Load);
+        services.AddSingleton(plan);
+        services.AddSingleton(provider => plan.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IPeopleRoutes, PeopleRoutes>();
+        AddCheck<DiskCheck>(services, "disk");
+        AddCheck<MembershipCheck>(services, "membership");
+        if (plan.Role == NodeRole.Hub)
+            AddHub(services);
+        else
+            AddHospital(services);
+        if (plan.Webhook is not null)
+            services.AddHostedService<Webhook>();
+        services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipChores>();
+        AddEndpoints(services, plan);
+        return services;
+    }
+
+    private static void AddHub(IServiceCollection services)
+    {
+        services.AddSingleton<HubRole>().AddSingleton<INeeds, StuckJobs>();
+        AddCheck<HubCheck>(services, "hub");
+    }
+
+    private static void AddHospital(IServiceCollection services)
+    {
+        services.AddSingleton<HospitalRole>().AddSingleton<INeeds, WaitingApprovals>();
+        AddCheck<HospitalCheck>(services, "hospital");
+        services.AddHostedService<SnapshotSweep>().AddHostedService<BookWatch>();
+        services.AddSingleton<IRunningHospital, RunningHospital>();
+        services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
+    }
+
+    private static void AddEndpoints(IServiceCollection services, NodePlan plan)
+    {
+        if (plan.Monitoring is not null || plan.Management is not null)
+            ProbeRoutes.AddServices(services);
+        if (plan.Monitoring is not null)
+            services.AddHostedService<MonitoringEndpoint>();
+        if (plan.Management is not null)
+            services.AddHostedService<ManagementEndpoint>();
+    }
+
+    private static void AddCheck<TCheck>(IServiceCollection services, string name) where TCheck : FaultCheck =>
+        services.AddSingleton<TCheck>().AddHealthChecks().AddCheck<TCheck>($"fedactors-{name}", tags: [NodeHealth.Tag]);
+}

@@ -1,0 +1,188 @@
+using System.Collections.Immutable;
+using System.Data;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+using FedActors.Statistics;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Simulation.Tests;
+
+/// <summary>The library's simulation, and an analysis of a user's own.</summary>
+[Category("Slow")]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class SimulatedFederationTests : IDisposable
+{
+    private const int Patients = 400;
+    private const string Training = "target = died, training { algorithm = fedavg, rounds = 4 }";
+    private const string Moments = "analysis = moments, column = age";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fedactors-library-");
+
+    public enum Arm { Placebo, Drug }
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    // Up to 32 hospitals use masks.
+    [Test]
+    public async Task A_hospital_misses_exactly_the_rounds_of_its_dropout_and_its_crash([Values(5, 40)] int hospitals)
+    {
+        var watched = new List<RoundRecord>();
+        var federation = Create(hospitals).WithDropout("h1", 5, 6).WithCrash("h2", 7).WithDropout("h3", 9);
+
+        var done = await federation.RunAsync(Job($"{Training}, participation.minimum = 4"), watched.Add);
+
+        Assert.That(watched, Is.EqualTo(done.Rounds));
+        Assert.That(watched.Select(round => round.Id.Round), Is.EqualTo(Enumerable.Range(1, watched.Count)));
+        Assert.That(ListMissed("h1"), Is.EqualTo([5, 6]));
+        Assert.That(ListMissed("h2"), Is.EqualTo([7]));
+        Assert.That(ListMissed("h3"), Is.EqualTo(Enumerable.Range(9, watched.Count - 8)).And.Not.Empty);
+
+        IEnumerable<int> ListMissed(string hospital) => done.Rounds
+            .Where(round => !round.Included.Contains(new(hospital))).Select(round => round.Id.Round);
+    }
+
+    [Test]
+    public async Task A_round_that_needs_a_crashed_hospital_is_repeated_with_the_same_model([Values(5, 40)] int hospitals)
+    {
+        var job = Job($"{Training}, participation.minimum = {hospitals}");
+        var undisturbed = await Create(hospitals).RunAsync(job);
+
+        var done = await Create(hospitals).WithCrash("h2", 6).WithCrash("h2", 99).RunAsync(job);
+
+        Assert.That(done.Rounds[5].Id.Attempt, Is.EqualTo(2));
+        Assert.That(done.Result.WeightsSha256, Is.EqualTo(undisturbed.Result.WeightsSha256));
+        Assert.That(done.Notes, Has.One.Contain("round 99"));
+    }
+
+    [Test]
+    public void A_job_that_loses_too_many_hospitals_fails_and_names_them()
+    {
+        var failure = Assert.ThrowsAsync<FaultException>(() => Create(5).WithDropout("h1", 2).RunAsync(Job(Moments)));
+
+        Assert.That(failure.Faults[0].What, Does.Contain("h1"));
+    }
+
+    [Test]
+    public void An_unknown_hospital_or_type_of_column_is_refused()
+    {
+        Assert.That(() => Create(5).WithCrash("h5", 1), Throws.ArgumentException);
+        Assert.That(() => SimulatedFederation.FromRows([new { Born = DateTime.UnixEpoch }]), Throws.ArgumentException);
+    }
+
+    [Test]
+    public async Task An_enum_keeps_its_order_and_a_table_gives_the_estimates_of_rows()
+    {
+        const string Regression = "analysis = regression, family = binomial, formula = \"died ~ age + arm\"";
+        using var table = new DataTable { Columns = { { "hospital" }, { "age", typeof(int) }, { "arm" } } };
+        table.Columns.Add("died", typeof(bool));
+        foreach (var row in ListRows(5))
+            table.Rows.Add(row.Hospital, row.Age, $"{row.Arm}", row.Died);
+
+        var ofRows = (await Create(5).RunAsync(Job(Regression))).Result;
+        var ofTable = await SimulatedFederation.FromTable(table).WithOutputFolder(_folder.FullName)
+            .RunAsync(Job(Regression));
+
+        Assert.That(ofRows.Terms[2].Name, Is.EqualTo("armDrug"));
+        Assert.That(ofTable.Result.Terms[2].Name, Is.EqualTo("armPlacebo"));
+        Assert.That(ofTable.Result.Terms[2].Estimate, Is.EqualTo(-ofRows.Terms[2].Estimate).Within(1e-8));
+        Assert.That(ofTable.Result.Patients!.Used, Is.EqualTo(ListRows(5).Count(row => row.Age is not null)));
+    }
+
+    [Test]
+    public async Task An_own_analysis_adds_the_selected_patients_with_a_value_in_each_round()
+    {
+        var selected = ListRows(40).Where(row => row.Died).Select(row => row.Age).OfType<int>().ToList();
+        var mean = selected.Average();
+
+        var done = await Create(40).RunAsync(Job($"{Moments}, where = \"died\""));
+
+        var found = MomentsAnalysis.Table.Read(done.Result).Single();
+        Assert.That(found.Mean, Is.EqualTo(mean).Within(1e-9));
+        Assert.That(found.Variance, Is.EqualTo(selected.Average(age => Math.Pow(age - mean, 2))).Within(1e-9));
+    }
+
+    [Test]
+    public async Task A_patient_with_several_rows_counts_once_also_with_a_long_number()
+    {
+        var rows = Enumerable.Range(0, 30).SelectMany(patient => Enumerable.Repeat(
+            new { Hospital = patient % 3, Patient = long.MaxValue - patient, Age = patient }, 1 + patient));
+
+        var done = await SimulatedFederation.FromRows(rows).WithAnalysis(new MomentsAnalysis())
+            .WithOutputFolder(_folder.FullName).RunAsync(Job(Moments));
+
+        Assert.That(MomentsAnalysis.Table.Read(done.Result).Single().Mean, Is.EqualTo(14.5).Within(1e-9));
+    }
+
+    // The noise in the mean has a standard deviation below 1 year.
+    [Test]
+    public async Task With_differential_privacy_an_own_analysis_gets_noise_and_is_charged()
+    {
+        var mean = ListRows(5).Average(row => row.Age)!.Value;
+
+        var done = await Create(5).RunAsync(Job($"{Moments}, privacy {{ mode = patient-distributed, epsilon = 8 }}"));
+
+        var found = MomentsAnalysis.Table.Read(done.Result).Single();
+        Assert.That(found.Mean, Is.EqualTo(mean).Within(15).And.Not.EqualTo(mean));
+        Assert.That(done.Result.Privacy.Epsilon, Is.InRange(1, 8));
+    }
+
+    private static string Job(string keys) => $"job {{ name = library, {keys} }}";
+
+    private static IEnumerable<Row> ListRows(int hospitals)
+    {
+        var random = new Random(1);
+        for (var row = 0; row < Patients; row++)
+        {
+            var age = random.Next(30, 90);
+            yield return new Row(
+                $"h{row % hospitals}", row % 23 == 0 ? null : age, (Arm)random.Next(2), random.Next(130) < age);
+        }
+    }
+
+    private SimulatedFederation Create(int hospitals) => SimulatedFederation.FromRows(ListRows(hospitals))
+        .WithAnalysis(new MomentsAnalysis()).WithOutputFolder(Path.Combine(_folder.FullName, "out"));
+
+    public sealed record Row(string Hospital, int? Age, Arm Arm, bool Died);
+
+    public sealed record MomentsSettings([Setting("A column of numbers from 0 to 100.")] string Column);
+
+    public sealed record MomentsRow(string Column, double Mean, double Variance);
+
+    /// <summary>The first round finds the mean. The second one adds the squared distances from it.</summary>
+    private sealed class MomentsAnalysis : SumAnalysis<MomentsSettings>
+    {
+        public static readonly TableSchema<MomentsRow> Table = new("moments");
+
+        public override string Name => "moments";
+
+        public override string Summary => "Finds the mean and the variance of a column.";
+
+        protected override SumPlan Plan(MomentsSettings settings) =>
+            new([settings.Column], Length: 3) { Rounds = 2, InitialState = [0, 0], MaxNorm = 2 };
+
+        protected override IPatientQuery CreateQuery(MomentsSettings settings, ImmutableArray<double> state) =>
+            new Distances(Centre: state[0]);
+
+        protected override ImmutableArray<double> Update(
+            MomentsSettings settings, ImmutableArray<double> state, ImmutableArray<double> totals) =>
+            [state[0] + 100 * totals[1] / totals[0], 100 * 100 * totals[2] / totals[0]];
+
+        protected override JobResult Finish(MomentsSettings settings, ImmutableArray<double> state, JobResult result) =>
+            result.Add(Table.Write(new MomentsRow(settings.Column, state[0], state[1])));
+    }
+
+    private sealed record Distances(double Centre) : IPatientQuery
+    {
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                var distance = (row.Values[0] - Centre) / 100;
+                vector[0] += row.Weight;
+                vector[1] += row.Weight * distance;
+                vector[2] += row.Weight * distance * distance;
+            }
+        }
+    }
+}
