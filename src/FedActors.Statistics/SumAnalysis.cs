@@ -33,6 +33,9 @@ public sealed record SumPlan(ImmutableArray<string> Columns, int Length)
     /// <summary>With differential privacy, a longer vector is clipped to this Euclidean norm, and the noise grows with
     /// it. It must not follow from the patients. Null if the analysis allows no differential privacy.</summary>
     public double? MaxNorm { get; init; }
+
+    internal bool CanRun =>
+        !Columns.IsDefaultOrEmpty && Length >= 1 && Rounds >= 1 && MaxNorm is null or (>= 1e-9 and <= 1e9);
 }
 
 /// <summary>An analysis that adds one vector for each patient, in one round or in several. It inherits the job's filter,
@@ -63,9 +66,9 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
     protected sealed override IAnalysis Create(TSettings settings, JobContext job)
     {
         var plan = Plan(settings);
-        if (plan.Columns.IsDefaultOrEmpty || plan.Length < 1 || plan.Rounds < 1 || plan.MaxNorm is not (null or > 0))
+        if (!plan.CanRun)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, "analysis", $"The plan of {Name} cannot run.",
-                "It needs a column, a length and rounds of at least 1, and a norm above 0.");
+                "It needs a column, a length and rounds of at least 1, and a norm from 1e-9 to 1e9.");
         var columns = new QueryColumns(job)
         {
             Values = [.. plan.Columns.Select(column => ExpressionText.Read(column, "analysis", job.Columns))],
@@ -202,7 +205,8 @@ internal sealed record ScaledQuery(IPatientQuery Inner, double Factor) : IPatien
 
     public void Write(PatientRows patient, Span<double> vector)
     {
-        Inner.Write(patient, vector);
+        // The query must meet the same rows as without noise.
+        Inner.Write(patient with { SkipsStandIns = true }, vector);
         TensorPrimitives.Multiply(vector, Factor, vector);
     }
 }

@@ -26,6 +26,13 @@ public sealed record SimulationBenchResult(
     /// <summary>The same for a plain loop that only trains each hospital's model.</summary>
     public double FloorClientsPerCpuSecond { get; init; }
 
+    /// <summary>The processor time of one round of all hospitals.</summary>
+    public double CpuSeconds => Hospitals / ClientsPerCpuSecond;
+
+    public double FirstCpuSeconds => Hospitals / FirstClientsPerCpuSecond;
+
+    public double FloorCpuSeconds => Hospitals / FloorClientsPerCpuSecond;
+
     public double Ratio => FloorClientsPerCpuSecond / ClientsPerCpuSecond;
 
     public double FirstRatio => FloorClientsPerCpuSecond / FirstClientsPerCpuSecond;

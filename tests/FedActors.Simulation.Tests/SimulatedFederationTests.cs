@@ -127,6 +127,21 @@ public sealed class SimulatedFederationTests : IDisposable
         Assert.That(done.Result.Privacy.Epsilon, Is.InRange(1, 8));
     }
 
+    // The query throws for a stand-in, which would drop every patient.
+    [Test]
+    public async Task With_differential_privacy_a_query_gets_no_row_that_the_job_excludes()
+    {
+        var rows = from row in ListRows(5).Index()
+                   from visit in (int[])[1, 2]
+                   select new { row.Item.Hospital, Patient = row.Index, Age = row.Item.Age ?? 50, Visit = visit };
+        var job = Job($"{Moments}, where = \"visit == 1\", privacy {{ mode = patient-distributed, epsilon = 8 }}");
+
+        var done = await SimulatedFederation.FromRows(rows).WithAnalysis(new MomentsAnalysis())
+            .WithOutputFolder(Path.Combine(_folder.FullName, "out")).RunAsync(job);
+
+        Assert.That(done.Result.Patients!.Dropped, Is.LessThan(Patients / 4));
+    }
+
     private static string Job(string keys) => $"job {{ name = library, {keys} }}";
 
     private static IEnumerable<Row> ListRows(int hospitals)
@@ -178,6 +193,7 @@ public sealed class SimulatedFederationTests : IDisposable
         {
             foreach (var row in patient)
             {
+                ArgumentOutOfRangeException.ThrowIfZero(row.Weight);
                 var distance = (row.Values[0] - Centre) / 100;
                 vector[0] += row.Weight;
                 vector[1] += row.Weight * distance;

@@ -218,6 +218,11 @@ public sealed class ConnectionMachine(
                 _wait = _wait / 2 > ShortestWait ? _wait / 2 : ShortestWait;
                 AskForMail();
                 break;
+            // Several retries could crowd each other out of a slow line. The answer to another post sends the rest.
+            case (SessionProtocol.Posted post, NoAnswer failure) when _posts.Count > 1:
+                Close(post);
+                Log(failure.Fault);
+                break;
             case (_, NoAnswer failure):
                 Retry(answered.Question, failure.Fault);
                 break;
@@ -255,7 +260,7 @@ public sealed class ConnectionMachine(
 
     private void OnHeard(SessionProtocol.Posted post, SessionProtocol.Heard heard)
     {
-        _posts.RemoveAll(open => ReferenceEquals(open, post));
+        Close(post);
         _outbox.Heard(heard.Number);
         Post();
         if (_wanted is null)
@@ -265,6 +270,8 @@ public sealed class ConnectionMachine(
         }
         NoteSuccess();
     }
+
+    private void Close(SessionProtocol.Posted post) => _posts.RemoveAll(open => ReferenceEquals(open, post));
 
     private void OnMail(SessionProtocol.Mail mail, TimeSpan uptime)
     {

@@ -1,15 +1,12 @@
 using Akka.Actor;
 using Akka.Hosting;
 using FedActors.Data;
-using FedActors.Hospital.Consoles;
 using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
-using FedActors.Node.Management;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.DependencyInjection;

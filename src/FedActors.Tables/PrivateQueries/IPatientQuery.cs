@@ -54,6 +54,10 @@ public ref struct PatientRows
     /// <summary>Working memory. It is all zeros for each patient.</summary>
     public Span<double> Scratch { get; internal init; }
 
+    /// <summary>Whether <c>foreach</c> leaves out the stand-ins among a used patient's rows. Her work then depends on
+    /// their number.</summary>
+    public bool SkipsStandIns { get; init; }
+
     /// <summary>The row at hand.</summary>
     public PatientRow Current { get; private set; }
 
@@ -63,10 +67,13 @@ public ref struct PatientRows
     /// <summary>False after her last row.</summary>
     public bool MoveNext()
     {
-        if (_row + 1 == _end)
-            return false;
-        _row++;
-        Current = _table.GetRow(_row) with { Output = _outputs?[_row - _first] };
-        return true;
+        while (_row + 1 < _end)
+        {
+            _row++;
+            Current = _table.GetRow(_row) with { Output = _outputs?[_row - _first] };
+            if (!SkipsStandIns || Current.Weight > 0)
+                return true;
+        }
+        return false;
     }
 }

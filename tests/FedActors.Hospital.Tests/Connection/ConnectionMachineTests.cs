@@ -63,6 +63,20 @@ public sealed class ConnectionMachineTests : IDisposable
     }
 
     [Test]
+    public void Of_several_failed_posts_one_is_repeated_and_no_message_is_lost()
+    {
+        AttachTo(term: 1);
+        Handle(Ready, Inbox);
+        var first = Last<Posted>();
+        Handle(Ready, Inbox);
+
+        Assert.That(Answer<Posted>(Silence), Has.None.InstanceOf<Effect.StartTimer>());
+        Assert.That(Handle(new HubAnswered(first, Silence, default)), Has.One.InstanceOf<Effect.StartTimer>());
+        Assert.That(Handle(new HubAnswered(first, new Heard(2), default)), Has.One.InstanceOf<AskHub>());
+        Assert.That(Last<Posted>().Messages.Single().Number, Is.EqualTo(3));
+    }
+
+    [Test]
     public void A_hub_that_confirms_nothing_has_at_most_three_open_posts()
     {
         AttachTo(term: 1);

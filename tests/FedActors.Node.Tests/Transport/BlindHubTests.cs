@@ -13,7 +13,6 @@ using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
 using KeptFile = FedActors.Hospital.Sessions.KeptFile;
 
