@@ -74,6 +74,9 @@ public static class Samples
                 .Select(_ => item == typeof(byte) ? (byte)random.Next(256) : Make(item, random));
             return Freeze.MakeGenericMethod(item).Invoke(null, [items])!;
         }
+        // The other kinds never leave their node.
+        if (type == typeof(Payload))
+            return MakeRecord(typeof(Payload.Plain), random);
         if (type.IsAbstract)
         {
             var cases = type.GetNestedTypes().Where(type.IsAssignableFrom).ToArray();

@@ -126,7 +126,7 @@ internal sealed class HubInbox : ReceiveActor
     {
         if (message is not RoundProtocol.Upload upload)
             return message.With(message.GetPayload().Name());
-        return upload.Vector.Words.Loan?.Read(upload.NamePieces) ?? upload.NamePieces();
+        return upload.Vector.Words is Payload.Lent lent ? lent.Loan.Read(upload.NamePieces) : upload.NamePieces();
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.
@@ -160,7 +160,7 @@ internal sealed class HubInbox : ReceiveActor
             BeforePiece?.Invoke(transfer.Message, offset);
             var piece = bytes.Slice((int)offset, (int)Math.Min(copy.Length, bytes.Length - offset));
             progress.Report(offset + piece.Length, bytes.Length);
-            return payload.Loan?.Read(() => Copy(piece)) ?? ByteString.Own(piece);
+            return payload is Payload.Lent lent ? lent.Loan.Read(() => Copy(piece)) : ByteString.Own(piece);
         }
 
         // The connection keeps a piece for as long as the hub makes it wait. The loan may end meanwhile.
@@ -210,7 +210,8 @@ internal sealed class HubInbox : ReceiveActor
             return;
         if (fetched.Bytes is { } bytes)
             _agent.Tell(
-                transfer.Message.With(Payload.Own(bytes, transfer.File)), new Relay(Self, transfer.Conversation));
+                transfer.Message.With(new Payload.Downloaded(bytes, transfer.File)),
+                new Relay(Self, transfer.Conversation));
         else
             LogFailure(transfer.Message.Id, fetched.Failure!.GetBaseException());
     }

@@ -295,7 +295,8 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         if (!words.IsLarge || !protection.RepeatsAnswers)
             return upload;
         _lent ??= new LentWords(words.Bytes, new Loan());
-        return upload with { Vector = upload.Vector with { Words = words.Lend(_lent.Loan) } };
+        var lent = new Payload.Lent(words.Length, words.Bytes, words.File, _lent.Loan);
+        return upload with { Vector = upload.Vector with { Words = lent } };
     }
 
     private IRoundAnswer Send(IRoundAnswer answer, SessionCall call)

@@ -1,5 +1,6 @@
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Hub.Adding.AggregationProtocol;
@@ -34,7 +35,7 @@ public sealed class AggregatorMachine : StateMachine
 
     private void Add(int group, SealedVector vector)
     {
-        using var spool = vector.Words.Spool;
+        using var spool = (vector.Words as Payload.Spooled)?.Spool;
         if (!_sums.TryGetValue(group, out var sum))
             _sums[group] = sum = CreateSum(vector);
         sum.Add(vector);

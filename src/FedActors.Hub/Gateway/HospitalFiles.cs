@@ -70,7 +70,9 @@ public sealed class HospitalFiles(string folder)
     /// <summary>Opens a file; null if this hospital may not read it.</summary>
     public OutgoingFile? Find(HospitalId hospital, Digest name)
     {
-        if (FindOffered(hospital, name)?.File.Payload is not { } payload || payload.Sum?.TryBeginDownload() == false)
+        if (FindOffered(hospital, name)?.File.Payload is not { } payload)
+            return null;
+        if (payload is Payload.InSum inSum && !inSum.Sum.TryBeginDownload())
             return null;
         return new OutgoingFile(payload);
     }
@@ -167,7 +169,8 @@ public sealed class HospitalFiles(string folder)
 
         public void Move(long bytes) => Interlocked.Add(ref _bytesMoved, bytes);
 
-        public bool IsOffered(RunningSum sum) => Offered.Values.Any(file => file.Payload.Sum == sum);
+        public bool IsOffered(RunningSum sum) =>
+            Offered.Values.Any(file => file.Payload is Payload.InSum inSum && inSum.Sum == sum);
     }
 
     private sealed record OfferedFile(Payload Payload)

@@ -158,10 +158,10 @@ internal sealed class IncomingFile(
     private Payload TakePayload()
     {
         if (sum is not null)
-            return Payload.InSum(sum, bytes: default, Name);
+            return new Payload.InSum(sum, Bytes: default, Name);
         if (_receiver.Message is not RoundProtocol.Upload)
             return ReadSpool();
-        var payload = Payload.Spooled(_spool!, Name);
+        var payload = new Payload.Spooled(_spool!, Name);
         _spool = null;
         return payload;
     }
@@ -172,7 +172,7 @@ internal sealed class IncomingFile(
         var bytes = LargeGarbage.Allocate((int)_length);
         spool.Position = 0;
         spool.ReadExactly(bytes);
-        return new Payload(_length, ByteString.Own(bytes), Name);
+        return new Payload.Plain(_length, ByteString.Own(bytes), Name);
     }
 
     private sealed record Receiver(ICarriesPayload Message, Action<ICarriesPayload> Deliver);

@@ -11,7 +11,7 @@ public sealed class OutgoingFile : IDisposable
     internal OutgoingFile(Payload payload)
     {
         Bytes = payload.Bytes;
-        _sum = payload.Sum;
+        _sum = (payload as Payload.InSum)?.Sum;
     }
 
     public ByteString Bytes { get; }

@@ -29,7 +29,8 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
     /// <summary>Calls <paramref name="then"/> once the words of a round's sum are durable.</summary>
     public void KeepSum(Payload words, FederationState state, Action then)
     {
-        _newest?.Sum?.Replace();
+        if (_newest is Payload.InSum previous)
+            previous.Sum.Replace();
         _newest = words;
         Keep(words, () => BlobProtocol.OwnedBlobs.Sums(journal) with { Needed = state.ListKeptSums() }, then);
     }
@@ -118,7 +119,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
                 TakeFetches(failed.Name);
                 break;
             case BlobProtocol.Found found:
-                var loaded = new Payload(found.Bytes.Length, ByteString.Own(found.Bytes.AsMemory()), found.Name);
+                var loaded = new Payload.Plain(found.Bytes.Length, ByteString.Own(found.Bytes.AsMemory()), found.Name);
                 _newest ??= loaded;
                 Answer(found.Name, loaded);
                 break;

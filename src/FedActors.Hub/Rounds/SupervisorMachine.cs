@@ -225,7 +225,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void Take(Upload upload)
     {
         var (vector, part) = (upload.Vector, upload.Contribution);
-        var hasArrived = vector.Words is { IsInMemory: true } or { Spool: not null } or { Sum: not null };
+        var hasArrived = vector.Words is { IsInMemory: true } or Payload.Spooled or Payload.InSum;
         var isWhole = vector.IsWellFormed && hasArrived
             && part.Nonce.Length == Contribution.NonceSize && upload.Iteration >= 0 && upload.Iteration <= Id.Round
             && part.Note is null or { Scope.Length: <= SignedLedgerHead.LongestScope }

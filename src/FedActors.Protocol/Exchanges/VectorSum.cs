@@ -19,7 +19,7 @@ public sealed class VectorSum(int wordBits, int bytes)
     /// <inheritdoc cref="Payload.AddTo" path="/exception"/>
     public void Add(SealedVector vector)
     {
-        var running = vector.Words.IsInMemory ? null : vector.Words.Sum;
+        var running = vector.Words is Payload.InSum { IsInMemory: false } added ? added.Sum : null;
         if (_count > 0 && running != _running)
             throw new InvalidOperationException("The vectors of one sum must arrive in the same way.");
         _running = running;

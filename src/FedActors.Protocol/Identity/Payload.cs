@@ -1,25 +1,19 @@
 namespace FedActors.Protocol.Identity;
 
 /// <summary>
-/// The bytes of a vector, a model or a result. Small ones travel within their message. A large one travels as a file:
-/// the transport takes it out of the message, and puts it back before it delivers the message. The hub's journal holds
-/// only the name of a large one.
+/// The bytes of a vector, a model or a result. A small payload travels within its message. A large one travels as a
+/// file: the transport takes it out of the message, and puts it back before it delivers the message. The hub's journal
+/// holds only the hash of a large one.
+/// <para>The kind of a payload says where its bytes are on this node. The kind is not serialized: each payload is read
+/// back as <see cref="Plain"/>.</para>
 /// </summary>
-/// <param name="Bytes">Empty if the payload is only named, lies in a <see cref="Spool"/>, or is a part of a
-/// <see cref="Sum"/>.</param>
-/// <param name="File">The SHA-256 of a large payload, once somebody has computed it. For an upload, it is the SHA-256
-/// of its <see cref="PieceChecksums"/>.</param>
-public sealed record Payload(long Length, ByteString Bytes, Digest? File = null)
+/// <param name="Bytes">Empty if the bytes are not in memory.</param>
+/// <param name="File">The SHA-256 of a large payload, once it has been computed. For an upload, it is the SHA-256 of
+/// its <see cref="PieceChecksums"/>.</param>
+public abstract record Payload(long Length, ByteString Bytes, Digest? File)
 {
     /// <summary>More bytes than this are large. Akka drops frames over 128,000 bytes.</summary>
     public const int MostSmall = 1 << 16;
-
-    private const int PartBytes = 1 << 16;
-
-    private Stream? _spool;
-    private byte[]? _owned;
-    private RunningSum? _sum;
-    private Loan? _loan;
 
     public static Payload Empty { get; } = Of(default);
 
@@ -28,63 +22,61 @@ public sealed record Payload(long Length, ByteString Bytes, Digest? File = null)
     /// <summary>Whether <see cref="Bytes"/> holds the whole payload.</summary>
     public bool IsInMemory => Bytes.Length == Length;
 
-    /// <summary>The temporary file that holds the bytes at the hub; else null. The last reader disposes it.</summary>
-    public Stream? Spool => _spool;
-
-    /// <summary>At the hub: the sum that this upload was added to, or that these bytes are; else null.</summary>
-    public RunningSum? Sum => _sum;
-
-    /// <summary>At a hospital: the transport must read the bytes through this loan; null if they never change.
-    /// </summary>
-    public Loan? Loan => _loan;
-
-    public static Payload Of(ByteString bytes) => new(bytes.Length, bytes);
-
-    /// <summary>A payload that has arrived as a file. Its one receiver may change the array.</summary>
-    public static Payload Own(byte[] bytes, Digest file) => new(bytes.Length, ByteString.Own(bytes), file)
-    {
-        _owned = bytes,
-    };
-
-    /// <summary>A payload that waits in a temporary file.</summary>
-    public static Payload Spooled(Stream spool, Digest file) => new(spool.Length, default, file) { _spool = spool };
-
-    /// <summary>An upload that was added to a sum, or the finished sum itself.</summary>
-    /// <param name="bytes">Empty for an upload.</param>
-    public static Payload InSum(RunningSum sum, ByteString bytes, Digest? file) =>
-        new(sum.Length, bytes, file) { _sum = sum };
-
-    /// <summary>The same payload, whose memory its sender wants back.</summary>
-    public Payload Lend(Loan loan) => this with { _loan = loan };
+    public static Payload Of(ByteString bytes) => new Plain(bytes.Length, bytes);
 
     /// <summary>The same payload with its <see cref="File"/>. This may read all bytes.</summary>
     public Payload Name() => File is null ? this with { File = Digest.Of(Bytes.Span) } : this;
 
-    /// <summary>Only the length and the name.</summary>
-    public Payload WithoutBytes() => new(Length, default, Name().File);
+    /// <summary>Only the length and the hash.</summary>
+    public Payload WithoutBytes() => new Plain(Length, default, Name().File);
 
-    /// <summary>The bytes in an array that the caller may change. Only the first call can save the copy.</summary>
-    public byte[] TakeBytes() => Interlocked.Exchange(ref _owned, null) ?? Bytes.Span.ToArray();
+    /// <summary>The bytes in an array that the caller may change.</summary>
+    public virtual byte[] TakeBytes() => Bytes.Span.ToArray();
 
     /// <summary>sum += this, word by word.</summary>
     /// <param name="sum">As long as the payload.</param>
-    /// <exception cref="IOException">The spool cannot be read. The sum is damaged then.</exception>
-    public void AddTo(Span<byte> sum, int wordBits)
-    {
-        if (_spool is null)
-        {
-            MaskStream.Add(sum, Bytes.Span, wordBits);
-            return;
-        }
+    /// <exception cref="IOException">A temporary file cannot be read. The sum is damaged then.</exception>
+    public virtual void AddTo(Span<byte> sum, int wordBits) => MaskStream.Add(sum, Bytes.Span, wordBits);
 
-        var buffer = new byte[PartBytes];
-        _spool.Position = 0;
-        while (!sum.IsEmpty)
+    /// <summary>Bytes that never change, or only their length and hash.</summary>
+    public sealed record Plain(long Length, ByteString Bytes, Digest? File = null) : Payload(Length, Bytes, File);
+
+    /// <summary>At a hospital: an upload whose buffer a later round reuses.</summary>
+    /// <param name="Loan">The transport must read the bytes through this loan.</param>
+    public sealed record Lent(long Length, ByteString Bytes, Digest? File, Loan Loan) : Payload(Length, Bytes, File);
+
+    /// <summary>At a hospital: a downloaded file. Its only receiver may take the array without a copy, once.</summary>
+    public sealed record Downloaded : Payload
+    {
+        private byte[]? _array;
+
+        public Downloaded(byte[] array, Digest file)
+            : base(array.Length, ByteString.Own(array), file) => _array = array;
+
+        public override byte[] TakeBytes() => Interlocked.Exchange(ref _array, null) ?? base.TakeBytes();
+    }
+
+    /// <summary>At the hub: an upload that was added to a running sum as it arrived, or the finished sum.</summary>
+    /// <param name="Bytes">Empty for an upload.</param>
+    public sealed record InSum(RunningSum Sum, ByteString Bytes, Digest? File) : Payload(Sum.Length, Bytes, File);
+
+    /// <summary>At the hub: an upload that waits in a temporary file.</summary>
+    /// <param name="Spool">The temporary file. The last reader disposes it.</param>
+    public sealed record Spooled(Stream Spool, Digest? File) : Payload(Spool.Length, default, File)
+    {
+        private const int BufferBytes = 1 << 16;
+
+        public override void AddTo(Span<byte> sum, int wordBits)
         {
-            var part = buffer.AsSpan(0, Math.Min(PartBytes, sum.Length));
-            _spool.ReadExactly(part);
-            MaskStream.Add(sum[..part.Length], part, wordBits);
-            sum = sum[part.Length..];
+            var buffer = new byte[BufferBytes];
+            Spool.Position = 0;
+            while (!sum.IsEmpty)
+            {
+                var part = buffer.AsSpan(0, Math.Min(BufferBytes, sum.Length));
+                Spool.ReadExactly(part);
+                MaskStream.Add(sum[..part.Length], part, wordBits);
+                sum = sum[part.Length..];
+            }
         }
     }
 }

@@ -51,7 +51,7 @@ public static class ProtocolRecords
         Part<SealedSum>("Offer", "Contributions", "Vector"),
         Part<Contribution>("Hospital", "Nonce", "Note"),
         Part<SealedVector>("WordBits", "Tag", "Words"),
-        Part<Payload>("Length", "Bytes", "File"),
+        Part<Payload>("Length", "Bytes", "File") with { ReadAs = typeof(Payload.Plain) },
         Part<Dealer>("Hospital", "SeedCommitment", "EscrowCommitment", "Escrows"),
         Part<Letter>("Hospital", "Round", "Boxes", "Content"),
         Part<ReaderBox>("Reader", "Point", "Ciphertext", "Content"),

@@ -26,19 +26,18 @@ public sealed class RecordCodec
     private readonly Field[] _arguments;
     private readonly Field[] _otherFields;
 
-    /// <param name="names">Field 1, field 2, ..., as <see cref="RecordSchema"/> describes them.</param>
     /// <param name="partOf">The codec of a record within this one.</param>
     /// <exception cref="InvalidOperationException">A property has no field number, or a name is not a
     /// property.</exception>
-    public RecordCodec(Type type, IReadOnlyList<string> names, Func<Type, ValueCodec> partOf)
+    public RecordCodec(RecordSchema.SchemaLine line, Func<Type, ValueCodec> partOf)
     {
-        Type = type;
-        _fields = [.. names.Select((name, index) => CreateField(type, name, index + 1, partOf))];
-        _constructor = type.GetConstructors().MaxBy(constructor => constructor.GetParameters().Length)!;
+        Type = line.Type;
+        _fields = [.. line.Names.Select((name, index) => CreateField(Type, name, index + 1, partOf))];
+        _constructor = line.ReadAs.GetConstructors().MaxBy(constructor => constructor.GetParameters().Length)!;
         _arguments = [.. _constructor.GetParameters().Select(parameter => FindField(parameter.Name!))];
         // A property that overrides a base property and is not a parameter follows from the other properties, such as
         // the session of a RoundOpen.
-        var stored = type.GetProperties()
+        var stored = Type.GetProperties()
             .Where(property => property.CanWrite && property.GetMethod!.GetBaseDefinition() == property.GetMethod);
         _otherFields = [.. stored.Select(property => FindField(property.Name)).Except(_arguments)];
     }

@@ -50,8 +50,7 @@ public sealed class RecordSchema
     public static SchemaLine Part<T>(params string[] names) => new(typeof(T), "", names);
 
     // This recursion ends, because no record is a part of itself.
-    private RecordCodec CodecOf(Type type) => _codecs.GetOrAdd(type, type =>
-        new RecordCodec(type, LineOf(type).Names, PartOf));
+    private RecordCodec CodecOf(Type type) => _codecs.GetOrAdd(type, type => new RecordCodec(LineOf(type), PartOf));
 
     private ValueCodec PartOf(Type type) => CodecOf(type).AsValue();
 
@@ -61,5 +60,9 @@ public sealed class RecordSchema
 
     /// <param name="Manifest">Empty if the record is a part of others.</param>
     /// <param name="Names">The properties, in the order of their field numbers.</param>
-    public sealed record SchemaLine(Type Type, string Manifest, string[] Names);
+    public sealed record SchemaLine(Type Type, string Manifest, string[] Names)
+    {
+        /// <summary>The type that a reader creates. An abstract record names one of its kinds here.</summary>
+        public Type ReadAs { get; init; } = Type;
+    }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
@@ -32,6 +33,7 @@ public static class StudyJson
                 bytes => Convert.ToBase64String(bytes.AsSpan()), text => [.. Convert.FromBase64String(text)]),
             new JsonText<string>(text => text, text => text),
             new JsonText<HospitalId>(hospital => $"{hospital}", text => new HospitalId(text)),
+            new PayloadConverter(),
         },
     };
 
@@ -55,5 +57,15 @@ public static class StudyJson
     {
         if (items.Contains(null))
             throw new JsonException("A list holds null.");
+    }
+
+    // The kind of a payload is not serialized.
+    private sealed class PayloadConverter : JsonConverter<Payload>
+    {
+        public override Payload? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            JsonSerializer.Deserialize<Payload.Plain>(ref reader, options);
+
+        public override void Write(Utf8JsonWriter writer, Payload value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, new Payload.Plain(value.Length, value.Bytes, value.File), options);
     }
 }

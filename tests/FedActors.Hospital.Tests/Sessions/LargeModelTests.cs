@@ -46,20 +46,20 @@ public sealed class LargeModelTests : IDisposable
     [Test]
     public void A_hub_that_delays_an_upload_cannot_read_its_memory_in_the_next_round()
     {
-        var delayed = RunRound()[0].Vector.Words;
+        var delayed = (Payload.Lent)RunRound()[0].Vector.Words;
 
         RunRound();
 
-        Assert.That(() => delayed.Loan!.Read(() => 0), Throws.InstanceOf<OperationCanceledException>());
+        Assert.That(() => delayed.Loan.Read(() => 0), Throws.InstanceOf<OperationCanceledException>());
     }
 
     [Test]
     public void An_upload_that_is_being_read_keeps_its_bytes()
     {
-        var upload = RunRound()[0].Vector.Words;
+        var upload = (Payload.Lent)RunRound()[0].Vector.Words;
         var before = Digest.Of(upload.Bytes.Span);
 
-        upload.Loan!.Read(RunRound);
+        upload.Loan.Read(RunRound);
 
         Assert.That(Digest.Of(upload.Bytes.Span), Is.EqualTo(before));
     }
@@ -70,7 +70,7 @@ public sealed class LargeModelTests : IDisposable
         var uploads = _hub.Ids.Select((_, index) => Answer(_hub[index], offered)).ToList();
         var sum = new VectorSum(uploads[0].Vector.WordBits, (int)uploads[0].Vector.Words.Length);
         foreach (var upload in uploads)
-            sum.Add(upload.Vector.Words.Loan!.Read(upload.NamePieces).Vector);
+            sum.Add(((Payload.Lent)upload.Vector.Words).Loan.Read(upload.NamePieces).Vector);
         _hub.Sums.Add(new SealedSum(offered.Offer, [.. uploads.Select(one => one.Contribution)], sum.ToVector()));
         return uploads;
     }
@@ -94,7 +94,7 @@ public sealed class LargeModelTests : IDisposable
     {
         var bytes = file.Buffers!.Rent(file.Length);
         words.Bytes.Span.CopyTo(bytes);
-        return file.Message.With(Payload.Own(bytes, file.Message.GetPayload().File!.Value));
+        return file.Message.With(new Payload.Downloaded(bytes, file.Message.GetPayload().File!.Value));
     }
 
     /// <summary>Allocates nothing, like a program in another process.</summary>

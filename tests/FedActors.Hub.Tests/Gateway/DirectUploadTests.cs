@@ -133,7 +133,7 @@ public sealed class DirectUploadTests : ActorTest
         {
             _files.Find(Rome, _files.Offer(Rome, new StartSent(new RoundId("job", 2, 1), sum)));
             _files.Forget(Rome);
-            sum.Sum!.Replace();
+            ((Payload.InSum)sum).Sum.Replace();
         }
 
         for (var round = 0; round < 3; round++)
@@ -159,7 +159,7 @@ public sealed class DirectUploadTests : ActorTest
             var bodies = Array.ConvertAll(uploads, upload => upload.Vector.Words.TakeBytes());
             (allocated, written) = (-GC.GetTotalAllocatedBytes(precise: true), -CountWritten());
             var sum = await RunRoundAsync(uploads, bodies);
-            last?.Sum!.Replace();
+            ((Payload.InSum?)last)?.Sum.Replace();
             last = sum;
             store.Tell(BlobProtocol.Put.Of(sum, BlobProtocol.OwnedBlobs.Sums("job")), TestActor);
             await ExpectMsgAsync<BlobProtocol.Stored>(TimeSpan.FromMinutes(2));

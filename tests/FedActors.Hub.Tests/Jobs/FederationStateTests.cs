@@ -93,8 +93,7 @@ public sealed class FederationStateTests
         {
             var vector = MadeUpHub.Fill(0) with
             {
-                Words = new Payload(
-                100 * Megabyte, default, Digest.Of([(byte)round]))
+                Words = new Payload.Plain(100 * Megabyte, default, Digest.Of([(byte)round])),
             };
             int[] stored = [round - 1, round - 2, Math.Min(round - 1, lastStored)];
             state = MadeUpHub.Replay(state, MadeUpHub.RunRound(state, vector, stored, mostBytes: 1000 * Megabyte));

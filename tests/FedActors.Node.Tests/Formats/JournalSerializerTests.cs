@@ -58,7 +58,7 @@ public sealed class JournalSerializerTests : ActorTest
     private static readonly ReleasedResult Result = new(
         new SealedResult(Bytes, HasFailed: false, Payload.Of(Bytes)), [A, B],
         [new SealedVerdict(A, One, Agrees: true, Bytes) { Signature = Signature }], [Box],
-        new Payload(1_000_000, default, Two));
+        new Payload.Plain(1_000_000, default, Two));
 
     private static readonly ScheduledJob Scheduled = new("job", Job, At, JobStage.Failed, "why", IsToEnd: false)
     {

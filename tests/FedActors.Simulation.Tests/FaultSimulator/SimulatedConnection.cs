@@ -101,7 +101,8 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
             }
         }
 
-        private static Payload Copy(Payload file) => Payload.Own(file.Bytes.Span.ToArray(), file.File!.Value);
+        private static Payload Copy(Payload file) =>
+            new Payload.Downloaded(file.Bytes.Span.ToArray(), file.File!.Value);
 
         private void Transfer(Lead lead, Action end) => Later(Time.UpTo(0.05), () =>
         {

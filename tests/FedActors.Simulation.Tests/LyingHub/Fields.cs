@@ -162,6 +162,8 @@ internal static class Fields
             return JsonSerializer.SerializeToElement(new { Auroc = Hostile });
         if (type == typeof(HospitalId))
             return new HospitalId(Forgery.ToLowerInvariant());
+        if (type == typeof(Payload))
+            return Invent(typeof(Payload.Plain));
         if (type.IsPrimitive)
             return Convert.ChangeType(1, type);
         var invented = RuntimeHelpers.GetUninitializedObject(type);
