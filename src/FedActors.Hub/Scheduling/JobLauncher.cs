@@ -62,7 +62,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public DateTimeOffset BegunAt { get; private set; }
 
     /// <summary>The job's coordinator. It is started when it is first needed.</summary>
-    public Peer Coordinator => _coordinator ??= scheduler.StartCoordinatorFor(this);
+    public Peer Coordinator => _coordinator ??= scheduler.Queue.StartCoordinatorFor(this);
 
     public ScheduledJob Job => scheduler.State.Find(name)!;
 
@@ -97,12 +97,12 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         _askedAt = Now;
         scheduler.Relay.AskAnew(Job.Signed.Hash, Hospitals.Study);
-        scheduler.LookEarly();
+        scheduler.Queue.RequestEarlyTick();
     }
 
-    /// <summary>Whether this look concerns the job. A job that its coordinator has sent back to wait lacks hospitals.
-    /// It skips the early looks until the next regular one, or it could begin and wait without a pause.</summary>
-    public bool TakeLook(bool isEarly)
+    /// <summary>Whether this tick concerns the job. A job that its coordinator has sent back to wait lacks hospitals.
+    /// It skips the early ticks until the next regular one, or it could begin and wait without a pause.</summary>
+    public bool TakeTick(bool isEarly)
     {
         _wasSentBack &= isEarly;
         return !_wasSentBack;
@@ -307,7 +307,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         var isFirst = IsBeginning && report is JobProtocol.RoundReported or JobProtocol.AttemptReported;
         _hasAttempted |= isFirst;
         if (isFirst || !IsActive)
-            scheduler.LookEarly();
+            scheduler.Queue.RequestEarlyTick();
     }
 
     private void OnCommitted(JobProtocol.RoundReported reported)
@@ -476,9 +476,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 name, names);
         scheduler.Record(new SchedulerEvent.PatientsAdded(Now, name, total));
 
-        // The next look begins the completed job.
+        // The next tick begins the completed job.
         _phase = Phase.Idle;
-        scheduler.LookEarly();
+        scheduler.Queue.RequestEarlyTick();
     }
 
     private void Start()
@@ -500,7 +500,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         AnswerSubmitter(notice: null);
         DismissCoordinator(Job.Signed.Signature);
         Effects.CancelTimer(new AnswersDue(name));
-        scheduler.End(new SchedulerEvent.JobEnded(Now, name, stage, reason)
+        scheduler.Queue.End(new SchedulerEvent.JobEnded(Now, name, stage, reason)
         {
             Fault = fault,
             Progress = _progress,

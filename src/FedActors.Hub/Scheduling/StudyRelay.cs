@@ -141,7 +141,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             partner.Relayed.Clear();
             Ask(hospital);
         }
-        if (awaited.Count > 0 || _waiting.Count > 0 || scheduler.Unfinished.Any())
+        if (awaited.Count > 0 || _waiting.Count > 0 || scheduler.Queue.Unfinished.Any())
             KeepPolling();
     }
 
@@ -166,7 +166,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         var awaited = new SortedSet<HospitalId>();
         foreach (var study in scheduler.State.Studies.Where(study => !study.Plan.IsPastLastDay(scheduler.Now)))
             awaited.UnionWith(ListConcerned(study).Where(hospital => !FindPartner(hospital).Has(study.Hash)));
-        foreach (var launcher in scheduler.Unfinished.Where(launcher => !launcher.Job.IsPaused))
+        foreach (var launcher in scheduler.Queue.Unfinished.Where(launcher => !launcher.Job.IsPaused))
         {
             var signed = launcher.Job.Signed;
             var hospitals = scheduler.State.FindStudy(signed.Study)!.Plan.Hospitals;
@@ -183,7 +183,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         var requests = new OrderedDictionary<Digest, StudyProtocol.IStudyQuestion>();
         foreach (var study in scheduler.State.Studies.Where(study => ListConcerned(study).Contains(hospital)))
             requests[study.Hash] = new StudyRelayed(study);
-        foreach (var job in scheduler.Unfinished.Select(launcher => launcher.Job.Signed))
+        foreach (var job in scheduler.Queue.Unfinished.Select(launcher => launcher.Job.Signed))
         {
             if (scheduler.State.FindStudy(job.Study)!.Plan.Hospitals.Contains(hospital))
                 requests[job.Hash] = new JobRelayed(job);
