@@ -7,11 +7,15 @@ using static FedActors.Hub.Adding.AggregationProtocol;
 
 namespace FedActors.Hub.Adding;
 
-/// <summary>Adds the vectors of one attempt, and recovers from dropouts with secret shares. It keeps one sum in memory.
-/// Large vectors of a guarded attempt come from their files. Those of a direct attempt were added as they arrived.
-/// Every vector and every sum that it sees is sealed. Messages: <see cref="AggregationProtocol"/>.</summary>
+/// <summary>
+/// The arithmetic of secure aggregation at the hub. It adds the hospitals' masked updates as they arrive. In an attempt
+/// with dropout recovery, it then removes the masks, which it reconstructs from secret shares. The sum stays encrypted
+/// under a key that only the hospitals have, so the aggregator can read neither an update nor the sum. Messages:
+/// <see cref="AggregationProtocol"/>.
+/// </summary>
 public sealed class AggregatorMachine : StateMachine
 {
+    // One sum for each group of hospitals with the same view of the round. Usually there is one group.
     private readonly Dictionary<int, VectorSum> _sums = [];
 
     protected override void React(object input, Peer sender)
@@ -35,9 +39,13 @@ public sealed class AggregatorMachine : StateMachine
 
     private void Add(int group, SealedVector vector)
     {
+        // The aggregator is the last reader of an upload's temporary file.
         using var spool = (vector.Words as Payload.Spooled)?.Spool;
         if (!_sums.TryGetValue(group, out var sum))
-            _sums[group] = sum = CreateSum(vector);
+        {
+            sum = CreateSum(vector);
+            _sums[group] = sum;
+        }
         sum.Add(vector);
     }
 

@@ -3,8 +3,9 @@ using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Adding;
 
-/// <summary>Adds the vectors of one attempt: see <see cref="AggregatorMachine"/>. It has no journal. Parent:
-/// RoundSupervisor, or a seat on another node. Children: none.</summary>
+/// <summary>The actor that adds the masked updates of one attempt at a round. <see cref="AggregatorMachine"/> does the
+/// work. It is not persistent. Parent: RoundSupervisor, or a proxy for it on another node of the cluster. Children:
+/// none.</summary>
 public sealed class SecureAggregator()
     : MachineActor(new AggregatorMachine(), TimeProvider.System, new MachineHost(Context))
 {

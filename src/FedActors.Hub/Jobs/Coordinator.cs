@@ -7,8 +7,8 @@ using FedActors.Runtime.Actors;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>
-/// Runs one job: see <see cref="CoordinatorMachine"/>. Parent: JobScheduler. Children: one RoundSupervisor at a time.
-/// Persistence id: <c>coordinator-{job}</c>.
+/// The persistent actor that runs one federated job, round after round. <see cref="CoordinatorMachine"/> makes its
+/// decisions. Parent: JobScheduler. Children: one RoundSupervisor at a time. Persistence id: <c>coordinator-{job}</c>.
 /// </summary>
 public sealed class Coordinator : JournalingActor
 {
@@ -31,11 +31,15 @@ public sealed class Coordinator : JournalingActor
     protected override void CarryOut(Effect effect)
     {
         if (effect is CoordinatorMachine.StartSupervisor start)
-        {
-            var hub = _hub with { Context = _hub.Context with { Identity = _hub.Context.Identity.AtThisMoment() } };
-            Host.Start(start.Child, RoundSupervisor.Props(start.Offer, start.IsMeasured, hub));
-        }
+            StartSupervisor(start);
         else
             base.CarryOut(effect);
+    }
+
+    // The federation's members must not change during an attempt, so the supervisor gets a snapshot of them.
+    private void StartSupervisor(CoordinatorMachine.StartSupervisor start)
+    {
+        var context = _hub.Context with { Identity = _hub.Context.Identity.AtThisMoment() };
+        Host.Start(start.Child, RoundSupervisor.Props(start.Offer, start.IsMeasured, _hub with { Context = context }));
     }
 }

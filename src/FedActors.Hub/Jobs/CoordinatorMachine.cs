@@ -13,9 +13,16 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>
-/// Runs one job: a key generation, round after round, and the result. It does not know the job's analysis. The
-/// hospitals say when the job is done. Its journal holds the offers, the sealed sums and the failed attempts. Messages:
-/// <see cref="JobProtocol"/>.
+/// The state machine that orchestrates one federated job at the hub, in three steps.
+/// <list type="number">
+/// <item>Key agreement: the hospitals agree on a generation of keys (<see cref="GenerationOpening"/>).</item>
+/// <item>Rounds: it selects the participants, starts a supervisor for the secure aggregation, and commits the encrypted
+/// sum. After a failed attempt, the round is tried again.</item>
+/// <item>Result: once the hospitals report that the job is done, they sign and release its result
+/// (<see cref="Conclusion"/>).</item>
+/// </list>
+/// The coordinator knows neither the analysis nor the model. Its journal holds each round's invitation
+/// (<see cref="Offer"/>), the encrypted sums and the failed attempts. Messages: <see cref="JobProtocol"/>.
 /// </summary>
 public sealed class CoordinatorMachine : StateMachine
 {
@@ -30,30 +37,32 @@ public sealed class CoordinatorMachine : StateMachine
 
     private readonly HubContext _hub;
     private readonly JobArchive _archive;
-    private readonly List<Letter> _letters = [];                                // they wait for the next write
+    private readonly PendingRequests _statusRequests;                           // they wait for the supervisor
+    private readonly List<Letter> _unsavedReports = [];                         // they wait for the next write
     private readonly HashSet<HospitalId> _haveExplained = [];
-    private readonly List<Peer> _statusAskers = [];                             // they wait for the supervisor
     private FederationState _state = FederationState.Empty;
     private ImmutableDictionary<HospitalId, Dropout> _refusals = [];            // the newest of each hospital
     private Peer _submitter = Peer.Nobody;
     private string _name = "";
     private RunningJob? _job;
 
-    // At most one of these three is open. None is while the blob store writes.
+    // The three steps. At most one is under way, and none while the blob store writes.
     private GenerationOpening? _opening;
     private Peer.Child? _supervisor;
     private Conclusion? _conclusion;
-    private long _supervisors;
-    private bool _hasAsked;                                                     // hospitals keep memory for the job
+
+    private long _supervisorCount;
+    private bool _hospitalsHoldJob;                                             // they keep memory for it
 
     /// <param name="journal">The name of the journal. The job's blobs belong to it.</param>
     public CoordinatorMachine(HubContext hub, string journal)
     {
         _hub = hub;
         _archive = new JobArchive(journal, Effects);
+        _statusRequests = new PendingRequests(Effects);
     }
 
-    private int Reported => _letters.Select(letter => letter.Round).Append(_state.Reported).Max();
+    private int LastReportedRound => _unsavedReports.Select(report => report.Round).Append(_state.Reported).Max();
 
     public override void Apply(object @event) => _state = _state.Apply((FederationEvent)@event);
 
@@ -68,20 +77,17 @@ public sealed class CoordinatorMachine : StateMachine
                 Abort(_job, abort.Reason);
                 break;
             case JobProtocol.Dismiss dismiss:
-                Release(isFinal: false);
-                if (dismiss.Ended is { } submission && _state is { Job: not null, Result: not { IsFinal: true } })
-                    TellHospitals(DescribeClosing(isFinal: false) with { IsPause = false, Submission = submission });
-                Effects.Stop(Peer.Self);
+                Dismiss(dismiss);
                 break;
             case JobProtocol.RecordsWanted:
                 Effects.Send(sender, DescribeRecords());
                 break;
             case RoundStatusWanted when _supervisor is not null:
-                _statusAskers.Add(sender);
+                _statusRequests.Add(sender);
                 Effects.Send(_supervisor, input);
                 break;
             case RoundStatus when sender == _supervisor:
-                AnswerStatus(input);
+                _statusRequests.Reply(input);
                 break;
             case RoundStatusWanted:
                 var status = _opening?.Describe(_state.Roster) ?? _conclusion?.Describe();
@@ -93,8 +99,9 @@ public sealed class CoordinatorMachine : StateMachine
             case Signal.Crashed crashed:
                 Fail(OwnFaults.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
                 break;
-            case var _ when _job is { } job:
-                Continue(job, input, sender);
+            default:
+                if (_job is not null)
+                    Continue(_job, input, sender);
                 break;
         }
     }
@@ -120,7 +127,7 @@ public sealed class CoordinatorMachine : StateMachine
                 job.WantsKeys = true;
                 break;
             case RoundProtocol.Reported reported:
-                Keep(reported.Letter);
+                KeepReport(reported.Letter);
                 break;
             case RoundProtocol.SumsWanted wanted:
                 _archive.Serve(wanted, _state);
@@ -132,41 +139,51 @@ public sealed class CoordinatorMachine : StateMachine
                 _archive.Relay(sent, generation);
                 break;
             case BlobProtocol.Stored or BlobProtocol.Found or BlobProtocol.Missing or BlobProtocol.BlobFailed:
-                if (_archive.Receive(input) is { } trouble)
-                    Fail(FileFaults.JournalFailed, $"A sum or a result could not be saved: {trouble}");
+                if (_archive.Receive(input) is { } error)
+                    Fail(FileFaults.JournalFailed, $"A sum or a result could not be saved: {error}");
                 break;
-            case var _ when _opening is { } opening:
-                opening.Receive(input, Now);
-                OnOpeningMoved(job, opening);
-                break;
-            case var _ when _conclusion is { } conclusion:
-                conclusion.Receive(input, Now);
-                OnConclusionMoved(job, conclusion);
-                break;
-            case IRoundAnswer answer:
-                OnProbeAnswered(job, answer);
+            default:
+                PassToCurrentStep(job, input);
                 break;
         }
+    }
+
+    private void PassToCurrentStep(RunningJob job, object input)
+    {
+        if (_opening is { } opening)
+        {
+            opening.Receive(input, Now);
+            AdvanceKeyAgreement(job, opening);
+        }
+        else if (_conclusion is { } conclusion)
+        {
+            conclusion.Receive(input, Now);
+            AdvanceConclusion(job, conclusion);
+        }
+        else if (input is IRoundAnswer answer)
+            OnProbeAnswered(job, answer);
+    }
+
+    private void Dismiss(JobProtocol.Dismiss dismiss)
+    {
+        Release(isFinal: false);
+        var isUnfinished = _state.Job is not null && _state.Result?.IsFinal != true;
+        if (isUnfinished && dismiss.Ended is { } submission)
+            TellHospitals(DescribeClosing(isFinal: false) with { IsPause = false, Submission = submission });
+        Effects.Stop(Peer.Self);
     }
 
     // A supervisor can stop before a question reaches it.
     private void ForgetSupervisor()
     {
         _supervisor = null;
-        AnswerStatus(new JobProtocol.NoRound());
-    }
-
-    private void AnswerStatus(object status)
-    {
-        foreach (var asker in _statusAskers)
-            Effects.Send(asker, status);
-        _statusAskers.Clear();
+        _statusRequests.Reply(new JobProtocol.NoRound());
     }
 
     private JobProtocol.JobRecords DescribeRecords() =>
         new([.. _state.Rounds.Select(round => round.Record)], [.. _state.Failures])
         {
-            Letters = [.. _state.Letters, .. _letters],
+            Letters = [.. _state.Letters, .. _unsavedReports],
             Result = _state.Result?.Result,
         };
 
@@ -182,60 +199,76 @@ public sealed class CoordinatorMachine : StateMachine
         }
 
         Record(((Decision<FederationEvent>.Accepted)decision).Events);
-        var job = _job = new RunningJob(start, _hub, Now);
+        var job = new RunningJob(start, _hub, Now);
+        _job = job;
         var heads = _state.Witness.Of(_state.Roster);
         job.Witness = job.Witness.Remember(heads);
         _haveExplained.Clear();
-        _hasAsked = true;
+        _hospitalsHoldJob = true;
         Effects.Send(submitter, new JobProtocol.JobStarted(_name, DescribeRecords().Committed) { Ledgers = heads });
         Effects.Add(new AllowFiles(_name, FileBytesForTables + FileBytesPerModelByte * start.Job.Outline.ModelBytes));
         Record(_state.CloseAttemptBefore(job.SubmittedAt, Now));
-        // After a restart, the journal may have the result already, or an offer that the hospitals have answered.
-        if (_state.Result is { } result && (result.IsFinal || start.WantsNewestModel))
-            Finish(result);
-        else if (_state.Open is { Offer: var open } && !start.WantsNewestModel)
-        {
-            job.WantsKeys = false;
-            Supervise(job, open);
-        }
-        else
-            OpenNext(job);
+        ResumeFromJournal(job, start.WantsNewestModel);
     }
 
-    private void OpenNext(RunningJob job)
+    // After a restart, the journal may have the result already, or an offer that the hospitals have answered.
+    private void ResumeFromJournal(RunningJob job, bool wantsNewestModel)
+    {
+        var result = _state.Result;
+        if (result is not null && (result.IsFinal || wantsNewestModel))
+            Finish(result);
+        else if (_state.Open is not null && !wantsNewestModel)
+        {
+            job.WantsKeys = false;
+            Supervise(job, _state.Open.Offer);
+        }
+        else
+            BeginNextStep(job);
+    }
+
+    private void BeginNextStep(RunningJob job)
     {
         if (job.AbortReason is { } reason)
             Fail(HubFaults.JobAborted, reason);
-        else if (!job.IsConcluding && !HospitalSet.IsSubset(_state.Roster, _hub.Hospitals.Members))
-            Wait(job, "A hospital of the study has left the federation.");
-        else if (!job.IsConcluding && job.Invite(_state, generation: null) is Invitation.Blocked blocked)
-            Wait(job, blocked.Reason);
-        else if (NeedsGeneration(job))
-            BeginGeneration(job);
+        else if (FindReasonToWait(job) is { } obstacle)
+            Wait(job, obstacle);
+        else if (NeedsNewKeys(job))
+            BeginKeyAgreement(job);
         else
-            UseGeneration(job);
+            ContinueWithKeys(job);
+    }
+
+    private string? FindReasonToWait(RunningJob job)
+    {
+        if (job.IsConcluding)
+            return null;
+        if (!HospitalSet.IsSubset(_state.Roster, _hub.Hospitals.Members))
+            return "A hospital of the study has left the federation.";
+        return (job.Invite(_state, generation: null) as Invitation.Blocked)?.Reason;
     }
 
     // A hospital that has left the study must not have the next key.
-    private bool NeedsGeneration(RunningJob job)
+    private bool NeedsNewKeys(RunningJob job)
     {
-        if (job.WantsKeys || _state.Generation is not { } generation)
+        var generation = _state.Generation;
+        if (job.WantsKeys || generation is null)
             return true;
+        if (!_hub.HospitalsUseMasks)
+            return false;
         var hasLeavers = _refusals.Values.Any(refusal =>
             refusal.LacksApproval && HospitalSet.Holds(generation.Members, refusal.Hospital));
-        return _hub.HospitalsUseMasks
-            && (hasLeavers || _hub.Identity.Roster.HashKeys(generation.Members) != generation.MemberKeys);
+        return hasLeavers || _hub.Identity.Roster.HashKeys(generation.Members) != generation.MemberKeys;
     }
 
-    private void BeginGeneration(RunningJob job)
+    private void BeginKeyAgreement(RunningJob job)
     {
         job.WantsKeys = false;
-        var opening = _opening = new GenerationOpening(_state.Next, job, _hub, Effects);
-        opening.Begin(job.ListCandidates(_state, _refusals), Now);
-        OnOpeningMoved(job, opening);
+        _opening = new GenerationOpening(_state.Next, job, _hub, Effects);
+        _opening.Begin(job.ListCandidates(_state, _refusals), Now);
+        AdvanceKeyAgreement(job, _opening);
     }
 
-    private void OnOpeningMoved(RunningJob job, GenerationOpening opening)
+    private void AdvanceKeyAgreement(RunningJob job, GenerationOpening opening)
     {
         if (!opening.IsOver)
             return;
@@ -251,22 +284,33 @@ public sealed class CoordinatorMachine : StateMachine
             return;
         }
 
-        // Only a refusal that lasts is still true for a hospital that has said Hello.
-        _refusals = _refusals.RemoveRange(generation.Members.Where(member =>
-            _refusals.GetValueOrDefault(member) is { LacksApproval: true }));
+        // A hospital that takes part in the key agreement has approved the job by now.
+        var approved = generation.Members.Where(member => _refusals.GetValueOrDefault(member)?.LacksApproval == true);
+        _refusals = _refusals.RemoveRange(approved);
         job.HasReviewer = job.HasReviewer == true || opening.HasReviewer;
         Record(new FederationEvent.GenerationBegun(Now, generation));
-        UseGeneration(job);
+        ContinueWithKeys(job);
     }
 
-    private void UseGeneration(RunningJob job)
+    private void ContinueWithKeys(RunningJob job)
     {
         if (job.IsConcluding)
             Conclude(job);
-        else if (job.Invite(_state, _state.Generation) is var invitation && invitation is Invitation.Complete ready)
-            MakeOffer(job, ready.Participants);
         else
-            Wait(job, ((Invitation.Blocked)invitation).Reason);
+            SelectParticipants(job);
+    }
+
+    private void SelectParticipants(RunningJob job)
+    {
+        switch (job.Invite(_state, _state.Generation))
+        {
+            case Invitation.Complete invitation:
+                MakeOffer(job, invitation.Participants);
+                break;
+            case Invitation.Blocked blocked:
+                Wait(job, blocked.Reason);
+                break;
+        }
     }
 
     private void MakeOffer(RunningJob job, ImmutableArray<HospitalId> participants)
@@ -275,14 +319,15 @@ public sealed class CoordinatorMachine : StateMachine
         var quorum = job.Signed.ChooseQuorum(participants);
         if (!Shortage.AreEnough(offer.Invited, quorum, participants.Length))
         {
-            OnAttemptFailed(
-                job, Shortage.Explain(offer.Id, offer.Invited, quorum, participants.Length, ListAbsent(job, offer)));
+            var absent = ListAbsent(job, offer);
+            OnAttemptFailed(job, Shortage.Explain(offer.Id, offer.Invited, quorum, participants.Length, absent));
             return;
         }
 
         Record(new FederationEvent.OfferMade(Now, offer));
         Supervise(job, offer);
-        foreach (var outsider in job.ChooseProbed(job.ListCandidates(_state, _refusals), _state.Generation!, Now))
+        var candidates = job.ListCandidates(_state, _refusals);
+        foreach (var outsider in job.ChooseProbed(candidates, _state.Generation!, Now))
             Effects.Tell(outsider, GenerationOpening.CreateQuestion(offer.Id, Now.UtcTicks, job, outsider));
     }
 
@@ -291,11 +336,13 @@ public sealed class CoordinatorMachine : StateMachine
         var previous = _state.Rounds.IsEmpty ? null : _state.Rounds[^1];
         var offered = new RoundProtocol.Offered(offer, job.TakeStage())
         {
+            // The hospitals download a large sum separately.
             Previous = previous?.Sum.Vector.Words.IsLarge == false ? previous.Sum : null,
-            Reported = Reported,
+            Reported = LastReportedRound,
         };
+        _supervisorCount++;
         _supervisor = new Peer.Child(
-            $"{MainActors.RoundSupervisor}-{offer.Id.Round}-{offer.Id.Attempt}-{++_supervisors}");
+            $"{MainActors.RoundSupervisor}-{offer.Id.Round}-{offer.Id.Attempt}-{_supervisorCount}");
         Effects.Add(new StartSupervisor(_supervisor, offer, IsMeasured: job.HasReviewer == false));
         Effects.Send(_supervisor, new SupervisionProtocol.BeginRound(offered, job.Signed, ListAbsent(job, offer))
         {
@@ -326,17 +373,19 @@ public sealed class CoordinatorMachine : StateMachine
     {
         if (_state.Generation is not { } generation)
             return;
-        var isMember = HospitalSet.Holds(generation.Members, answer.Hospital);
-        if (answer is KeyProtocol.HelloSent && !isMember)
+        if (HospitalSet.Holds(generation.Members, answer.Hospital))
+            return;
+        if (answer is KeyProtocol.HelloSent)
             job.WantsKeys = true;
-        else if (answer is RoundProtocol.Declined declined && !isMember)
+        else if (answer is RoundProtocol.Declined declined)
             NoteOutside(job, Dropout.Of(declined, RoundPhase.Keys));
     }
 
     private void NoteOutside(RunningJob job, Dropout dropout)
     {
         var known = _refusals.GetValueOrDefault(dropout.Hospital);
-        if (dropout.Reason != DropReason.Silent && (known?.Reason, known?.Number) != (dropout.Reason, dropout.Number))
+        var isRepeated = known?.Reason == dropout.Reason && known.Number == dropout.Number;
+        if (dropout.Reason != DropReason.Silent && !isRepeated)
             Effects.Warn("Job {Job}: {Hospital} is out: {Reason}, {Detail}", _name, dropout.Hospital, dropout.Reason,
                 dropout.Detail);
         job.Outside[dropout.Hospital] = dropout;
@@ -353,24 +402,35 @@ public sealed class CoordinatorMachine : StateMachine
             case SupervisionProtocol.RoundFailed failed:
                 OnAttemptFailed(job, failed);
                 break;
-            case SupervisionProtocol.Agreed { Reason: DropReason.Rejected } agreed:
-                ImmutableArray<Dropout> rejecting = [.. agreed.Dropped.Where(
-                    drop => drop.Reason == DropReason.Rejected)];
-                var names = string.Join(", ", rejecting.Select(drop => drop.Hospital));
-                OnAttemptFailed(
-                    job, new SupervisionProtocol.RoundFailed(_state.Rounds[^1].Record.Id, SumFaults.SecaggBadSum,
-                    $"The sum has failed the check of {names}. The hub's copy or a hospital's vector was wrong.",
-                    rejecting));
-                break;
-            case SupervisionProtocol.Agreed { Reason: DropReason.OtherDraw } agreed when job.WantedDraw is null:
-                job.WantedDraw = Math.Max(0, agreed.Subject);
-                OpenNext(job);
-                break;
-            case SupervisionProtocol.Agreed { Reason: DropReason.Done } when !_state.Rounds.IsEmpty:
-                job.IsConcluding = true;
-                OpenNext(job);
-                break;
             case SupervisionProtocol.Agreed agreed:
+                OnRoundDeclined(job, agreed);
+                break;
+        }
+    }
+
+    // Enough hospitals have declined the round for the same reason.
+    private void OnRoundDeclined(RunningJob job, SupervisionProtocol.Agreed agreed)
+    {
+        switch (agreed.Reason)
+        {
+            case DropReason.Rejected:
+                ImmutableArray<Dropout> rejecting =
+                    [.. agreed.Dropped.Where(drop => drop.Reason == DropReason.Rejected)];
+                var names = string.Join(", ", rejecting.Select(drop => drop.Hospital));
+                var reason =
+                    $"The sum has failed the check of {names}. The hub's copy or a hospital's vector was wrong.";
+                OnAttemptFailed(job, new SupervisionProtocol.RoundFailed(
+                    _state.Rounds[^1].Record.Id, SumFaults.SecaggBadSum, reason, rejecting));
+                break;
+            case DropReason.OtherDraw when job.WantedDraw is null:
+                job.WantedDraw = Math.Max(0, agreed.Subject);
+                BeginNextStep(job);
+                break;
+            case DropReason.Done when !_state.Rounds.IsEmpty:
+                job.IsConcluding = true;
+                BeginNextStep(job);
+                break;
+            default:
                 OnAttemptFailed(job, new SupervisionProtocol.RoundFailed(
                     agreed.Id, SumFaults.SecaggPlanMismatch, "The hospitals expect another round.", agreed.Dropped));
                 break;
@@ -385,7 +445,7 @@ public sealed class CoordinatorMachine : StateMachine
         var followers = job.ListCandidates(_state, _refusals);
         var committed = _state.Commit(ended, heads, followers, _hub.KeptSumBytes, Now);
         Record(committed);
-        WriteLetters();
+        SaveReports();
         job.Witness = job.Witness.Remember(heads);
         job.WantedDraw = null;
         job.WantsKeys |= ended.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
@@ -399,7 +459,7 @@ public sealed class CoordinatorMachine : StateMachine
         });
         Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
             committed.Record.Id.Round, committed.Record.Included.Length, _name);
-        OpenNext(job);
+        BeginNextStep(job);
     }
 
     private void RememberRefusals(ImmutableArray<Dropout> dropped)
@@ -408,22 +468,24 @@ public sealed class CoordinatorMachine : StateMachine
             _refusals = _refusals.SetItem(dropout.Hospital, dropout);
     }
 
-    // The hub takes each round's progress once, and one reason from each hospital.
-    private void Keep(Letter letter)
+    // The hub takes each round's progress report once, from the first invited hospital. A report for round 0 explains
+    // a refusal, and the hub takes one from each hospital.
+    private void KeepReport(Letter report)
     {
-        if (letter.CountBytes() > Letter.MostBytes)
+        if (report.CountBytes() > Letter.MostBytes)
             return;
-        var isProgress = letter.Round > Reported && letter.Round <= _state.Rounds.Count
-            && letter.Hospital == _state.Open?.Offer.Invited[0];
-        if (isProgress || letter.Round == 0 && _haveExplained.Add(letter.Hospital))
-            _letters.Add(letter);
+        var isNewRound = report.Round > LastReportedRound && report.Round <= _state.Rounds.Count;
+        if (isNewRound && report.Hospital == _state.Open?.Offer.Invited[0])
+            _unsavedReports.Add(report);
+        else if (report.Round == 0 && _haveExplained.Add(report.Hospital))
+            _unsavedReports.Add(report);
     }
 
-    private void WriteLetters()
+    private void SaveReports()
     {
-        if (_letters.Count > 0)
-            Record(new FederationEvent.LettersKept(Now, [.. _letters]));
-        _letters.Clear();
+        if (_unsavedReports.Count > 0)
+            Record(new FederationEvent.LettersKept(Now, [.. _unsavedReports]));
+        _unsavedReports.Clear();
     }
 
     private void OnAttemptFailed(RunningJob job, SupervisionProtocol.RoundFailed failed)
@@ -436,19 +498,23 @@ public sealed class CoordinatorMachine : StateMachine
         }
 
         var participants = _state.Open?.Offer.Participants ?? ChooseParticipants(job);
-        WriteLetters();
+        SaveReports();
         Record(new FederationEvent.AttemptFailed(Now, failed.Id, failed.Number, failed.Reason, failed.Dropped));
         RememberRefusals(failed.Dropped);
-        var end = JobEnd.After(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
+        var fatal = JobEnd.After(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
         if (job.Start.WantsNewestModel)
-            end ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
+            fatal ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
 
-        var report = new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped);
-        Effects.Send(_submitter, report with { Ledgers = job.Witness.Of(_state.Roster), EndsJob = end is not null });
+        var report = new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped)
+        {
+            Ledgers = job.Witness.Of(_state.Roster),
+            EndsJob = fatal is not null,
+        };
+        Effects.Send(_submitter, report);
         if (job.AbortReason is { } reason)
             Fail(HubFaults.JobAborted, reason);
-        else if (end is not null)
-            Fail(end);
+        else if (fatal is not null)
+            Fail(fatal);
         // The hub pauses briefly, then asks its hospitals again whether they approve the job.
         else
             Wait(job, $"The next attempt at round {failed.Id.Round} starts within seconds. The last attempt failed: "
@@ -462,24 +528,25 @@ public sealed class CoordinatorMachine : StateMachine
     {
         var signers = _state.Rounds.SelectMany(round => round.Record.Included).Distinct().Order();
         var participants = _state.Rounds[^1].Sum.Offer.Participants;
-        var convincing = job.Signed.Quorum.ChooseThresholds(participants.Length).Convincing;
-        var conclusion = _conclusion = new Conclusion(
-            _state.Next, _state.Generation!, [.. signers], convincing, job.Terms.PhaseDeadline, _hub, Effects);
-        conclusion.Begin(Now);
-        OnConclusionMoved(job, conclusion);
+        var threshold = job.Signed.Quorum.ChooseThresholds(participants.Length).Convincing;
+        _conclusion = new Conclusion(
+            _state.Next, _state.Generation!, [.. signers], threshold, job.Terms.PhaseDeadline, _hub, Effects);
+        _conclusion.Begin(Now);
+        AdvanceConclusion(job, _conclusion);
     }
 
-    private void OnConclusionMoved(RunningJob job, Conclusion conclusion)
+    private void AdvanceConclusion(RunningJob job, Conclusion conclusion)
     {
-        var needsGeneration = conclusion.WantsKeys && job.SigningGenerations < MostSigningGenerations;
-        if (!needsGeneration && conclusion is { Released: null, Failure: null })
+        var needsNewKeys = conclusion.WantsKeys && job.SigningGenerations < MostSigningGenerations;
+        var isOver = conclusion.Released is not null || conclusion.Failure is not null;
+        if (!needsNewKeys && !isOver)
             return;
         conclusion.Cancel();
         _conclusion = null;
-        if (needsGeneration)
+        if (needsNewKeys)
         {
             job.SigningGenerations++;
-            BeginGeneration(job);
+            BeginKeyAgreement(job);
         }
         else if (conclusion.Released is { } released)
             _archive.KeepResult(released, _state, kept => KeepResult(job, kept));
@@ -487,11 +554,11 @@ public sealed class CoordinatorMachine : StateMachine
             OnAttemptFailed(job, conclusion.Failure!);
     }
 
-    // Without noise, the hospitals go no further after a result.
+    // Without differential privacy, the hospitals go no further after a result.
     private void KeepResult(RunningJob job, ReleasedResult result)
     {
         var mayContinue = job.Start.WantsNewestModel && job.Signed.Outline.HasNoise && !result.Result.HasFailed;
-        WriteLetters();
+        SaveReports();
         Record(new FederationEvent.ResultReleased(Now, result, IsFinal: !mayContinue));
         Finish(_state.Result!);
     }
@@ -547,7 +614,7 @@ public sealed class CoordinatorMachine : StateMachine
     // Frees the job's memory here and at the hospitals. The next start asks every hospital again.
     private void Release(bool isFinal)
     {
-        if (_hasAsked)
+        if (_hospitalsHoldJob)
             TellHospitals(DescribeClosing(isFinal));
         if (_supervisor is not null)
             Effects.Stop(_supervisor);
@@ -558,7 +625,7 @@ public sealed class CoordinatorMachine : StateMachine
         ForgetSupervisor();
         _conclusion = null;
         _job = null;
-        _hasAsked = false;
+        _hospitalsHoldJob = false;
         _refusals = [];
     }
 }

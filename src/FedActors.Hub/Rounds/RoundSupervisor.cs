@@ -7,8 +7,9 @@ using FedActors.Runtime.Actors;
 namespace FedActors.Hub.Rounds;
 
 /// <summary>
-/// Owns one attempt at one round: see <see cref="SupervisorMachine"/>. Parent: Coordinator. Children: the attempt's
-/// aggregator. Persistence id: <see cref="SupervisorMachine.NameJournal"/>.
+/// The actor that runs one attempt at one round of secure aggregation. <see cref="SupervisorMachine"/> makes its
+/// decisions. It is persistent only if the attempt has dropout recovery (<see cref="Offer.IsGuarded"/>). Parent:
+/// Coordinator. Children: the attempt's aggregator. Persistence id: <see cref="SupervisorMachine.NameJournal"/>.
 /// </summary>
 public sealed class RoundSupervisor : JournalingActor
 {
@@ -29,12 +30,12 @@ public sealed class RoundSupervisor : JournalingActor
 
     public override string PersistenceId { get; } = "";
 
-    /// <summary>A direct attempt writes nothing. So it runs without a journal, and does not wait for its recovery.
-    /// </summary>
+    /// <summary>An attempt without dropout recovery records no event. So its actor has no journal, and need not wait
+    /// for a replay.</summary>
     /// <param name="isMeasured">Whether the node's metrics show its phases.</param>
     public static Props Props(Offer offer, bool isMeasured, HubServices hub) => offer.IsGuarded
         ? Akka.Actor.Props.Create<RoundSupervisor>(offer, isMeasured, hub)
-        : Akka.Actor.Props.Create<Direct>(new SupervisorMachine(hub.Context), isMeasured, hub);
+        : Akka.Actor.Props.Create<Transient>(new SupervisorMachine(hub.Context), isMeasured, hub);
 
     protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
 
@@ -50,12 +51,12 @@ public sealed class RoundSupervisor : JournalingActor
         base.PostStop();
     }
 
-    private sealed class Direct : MachineActor
+    private sealed class Transient : MachineActor
     {
         private readonly SupervisorMachine _machine;
         private readonly PhaseMeter _meter;
 
-        public Direct(SupervisorMachine machine, bool isMeasured, HubServices hub)
+        public Transient(SupervisorMachine machine, bool isMeasured, HubServices hub)
             : base(machine, hub.Clock, new HubMachineHost(Context, hub))
         {
             _machine = machine;
@@ -75,6 +76,7 @@ public sealed class RoundSupervisor : JournalingActor
         }
     }
 
+    /// <summary>Reports the duration of each phase to the node's metrics.</summary>
     private sealed class PhaseMeter(TimeProvider clock, bool isMeasured)
     {
         private RoundPhase _phase;

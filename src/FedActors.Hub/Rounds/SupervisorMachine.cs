@@ -15,8 +15,13 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 namespace FedActors.Hub.Rounds;
 
 /// <summary>
-/// Owns one attempt at one round: its phases, its deadlines, and who is in the sum. It knows no state of the job, so it
-/// learns the length of the vectors from the hospitals. Only a guarded attempt has a journal. Messages:
+/// The server's side of secure aggregation (Bonawitz et al., CCS 2017), for one attempt at one round. It runs the
+/// phases, enforces their deadlines and the quorum, and decides which hospitals are in the sum.
+/// <para>A <i>direct</i> attempt has one phase: each hospital uploads its masked update, and one dropout fails the
+/// attempt. A <i>guarded</i> attempt recovers from dropouts. The hospitals first deal secret shares, then upload, then
+/// sign the list of survivors, and then release the shares that unmask the sum (<see cref="Recovery"/>). Only a guarded
+/// attempt has a journal.</para>
+/// The supervisor knows no model, so it learns the length of the vectors from the hospitals. Messages:
 /// <see cref="SupervisionProtocol"/> and <see cref="RoundProtocol"/>.
 /// </summary>
 /// <param name="hub">Its roster must not change during the attempt.</param>
@@ -24,12 +29,12 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 {
     private readonly Majority<Digest, Deal> _deals = new();
     private readonly Majority<UploadShape, Upload> _uploads = new();
-    private readonly Dictionary<(DropReason, int Subject), int> _declines = [];
+    private readonly Dictionary<(DropReason, int Subject), int> _votes = [];
     private readonly HashSet<HospitalId> _ready = [];
     private readonly HashSet<HospitalId> _queued = [];                          // the log has named them
     private RoundEvent.DealersFixed? _dealers;
     private RoundEvent.SurvivorsFixed? _survivors;
-    private BeginRound _order = null!;
+    private BeginRound _request = null!;
     private RollCall _roll = null!;
     private Recovery? _recovery;
     private RoundClosed? _collected;                                            // waits for its vector, or for the disk
@@ -39,13 +44,13 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     public RoundPhase Phase => _roll?.Phase ?? RoundPhase.NotOpened;
 
-    private Offer Offer => _order.Offered.Offer;
+    private Offer Offer => _request.Offered.Offer;
 
     private RoundId Id => Offer.Id;
 
-    private JobTerms Terms => _order.Job.Job.Terms;
+    private JobTerms Terms => _request.Job.Job.Terms;
 
-    private Quorum Quorum => field ??= _order.Job.ChooseQuorum(Offer.Participants);
+    private Quorum Quorum => field ??= _request.Job.ChooseQuorum(Offer.Participants);
 
     private Thresholds Thresholds => field ??= Quorum.ChooseThresholds(Offer.Participants.Length);
 
@@ -59,27 +64,37 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         _ => _recovery!.Helpers,
     };
 
+    private RoundPhase UploadPhase => Offer.IsGuarded ? RoundPhase.MaskedInput : RoundPhase.Training;
+
+    // The hospitals may say that they are ready, but have not yet been told to begin.
+    private bool AwaitsConfirmation => Phase == RoundPhase.Training && !_isConfirmed;
+
     public static string NameJournal(Offer offer) =>
         $"round-{offer.Id.Job}-{offer.Id.Round}-{offer.Id.Attempt}-{$"{offer.Hash}"[..8]}";
 
     public override void Apply(object @event)
     {
-        if (@event is RoundEvent.DealersFixed dealers && _dealers is null)
-            _dealers = dealers;
-        else if (@event is RoundEvent.SurvivorsFixed survivors && _dealers is not null && _survivors is null)
-            _survivors = survivors;
-        else
-            throw new InvalidOperationException($"The attempt cannot follow {@event.GetType().Name}.");
+        switch (@event)
+        {
+            case RoundEvent.DealersFixed dealers when _dealers is null:
+                _dealers = dealers;
+                break;
+            case RoundEvent.SurvivorsFixed survivors when _dealers is not null && _survivors is null:
+                _survivors = survivors;
+                break;
+            default:
+                throw new InvalidOperationException($"The attempt cannot follow {@event.GetType().Name}.");
+        }
     }
 
     protected override void React(object input, Peer sender)
     {
-        if (input is BeginRound order)
-            Open(order);
+        if (input is BeginRound request)
+            Open(request);
         else if (input is Signal.WriteFailed failed)
             Effects.Send(Peer.Parent, new RoundFailed(
                 Id, FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}", []));
-        else if (_order is not null && !_isOver)
+        else if (_request is not null && !_isOver)
             Continue(input, sender);
     }
 
@@ -90,13 +105,17 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             case IRoundAnswer answer when answer.Id == Id && HospitalSet.Holds(Offer.Invited, answer.Hospital):
                 OnAnswer(answer);
                 break;
-            case Signal.Undelivered { Hospital: var absent } when _roll.Awaited.Contains(absent):
-                _roll.DropAbsent(absent);
-                Settle();
+            case Signal.Undelivered undelivered when _roll.Awaited.Contains(undelivered.Hospital):
+                _roll.DropAbsent(undelivered.Hospital);
+                AdvancePhase();
                 break;
-            case RollCall.Due when _roll.Awaited.Count > 0 && !_roll.TryExtend(Now):
-            case RollCall.Look when _roll.Awaited.Count > 0 && CanEndWithoutGone():
-                DropSilent();
+            case RollCall.Due when _roll.Awaited.Count > 0:
+                if (!_roll.TryExtend(Now))
+                    DropSilent();
+                break;
+            case RollCall.Look when _roll.Awaited.Count > 0:
+                if (CanEndWithoutDisconnected())
+                    DropSilent();
                 break;
             case AggregationProtocol.Added added when Aggregator.Is(sender):
                 Aggregator.OnAnswered();
@@ -104,7 +123,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
                 break;
             case AggregationProtocol.SumRefused refused when Aggregator.Is(sender):
                 _recovery!.NoteRefusal(refused);
-                Settle();
+                AdvancePhase();
                 break;
             case AggregationProtocol.AggregatorLost lost when Aggregator.Is(sender):
                 ReplaceAggregator(JobFaults.JobFailed, $"The aggregator at {lost.Node} is lost. {lost.Reason}");
@@ -116,7 +135,8 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
                 FixSurvivors(_collected);
                 break;
             case BlobProtocol.Found found:
-                BeginRecovery(_survivors!.Sum.With(Payload.Of(ByteString.Own(found.Bytes.AsMemory()))));
+                var words = Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
+                BeginRecovery(_survivors!.Sum.With(words));
                 break;
             case BlobProtocol.Missing missing:
                 Fail(FileFaults.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
@@ -128,33 +148,46 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
                 Fail(HubFaults.JobAborted, asked.Reason);
                 break;
             case RoundStatusWanted:
-                var trained = _dealers?.Deals.Select(deal => deal.Hospital)
-                    ?? _deals.Hospitals.Union(_uploads.Hospitals);
-                Effects.Send(sender, new RoundStatus(
-                    Id, Phase, _openedAt, _roll.Deadline, Offer.Participants, [.. trained.Order()], _roll.Dropped));
+                Effects.Send(sender, DescribeStatus());
                 break;
         }
     }
 
-    // After a restart, the attempt goes on from its last event. The hospitals repeat their answers.
-    private void Open(BeginRound order)
+    private RoundStatus DescribeStatus()
     {
-        _order = order;
+        var trained = _dealers?.Deals.Select(deal => deal.Hospital) ?? _deals.Hospitals.Union(_uploads.Hospitals);
+        return new RoundStatus(
+            Id, Phase, _openedAt, _roll.Deadline, Offer.Participants, [.. trained.Order()], _roll.Dropped);
+    }
+
+    // After a restart, the attempt goes on from its last event. The hospitals repeat their answers.
+    private void Open(BeginRound request)
+    {
+        _request = request;
         _openedAt = Now;
         _roll = new RollCall(Id.Job, Terms.PhaseDeadline, hub.Hospitals, Effects);
-        foreach (var dropout in _survivors?.Dropped ?? _dealers?.Dropped ?? order.Absent)
+        var dropped = _survivors?.Dropped ?? _dealers?.Dropped ?? request.Absent;
+        foreach (var dropout in dropped)
             _roll.Drop(dropout);
-        if (_survivors is { Sum.Vector.Words: { IsInMemory: false, File: { } name } })
-        {
-            _roll.Begin(RoundPhase.Consistency, [], Terms.PhaseDeadline, Now);
-            Effects.Send(Peer.Blobs, new BlobProtocol.Get(name));
-        }
-        else if (_survivors is not null)
-            BeginRecovery(_survivors.Sum);
+        if (_survivors is not null)
+            ResumeRecovery(_survivors.Sum);
         else if (_dealers is not null)
             SendInboxes();
         else
             MakeOffer();
+    }
+
+    // The journal holds only the hash of a large sum. Its bytes come from the blob store.
+    private void ResumeRecovery(SealedSum masked)
+    {
+        var words = masked.Vector.Words;
+        if (words.IsInMemory || words.File is null)
+        {
+            BeginRecovery(masked);
+            return;
+        }
+        _roll.Begin(RoundPhase.Consistency, [], Terms.PhaseDeadline, Now);
+        Effects.Send(Peer.Blobs, new BlobProtocol.Get(words.File.Value));
     }
 
     private void MakeOffer()
@@ -163,41 +196,43 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         Effects.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
             Id, Offer.Invited.Length, $"{_roll.Deadline.ToUniversalTime():u}");
         foreach (var hospital in Offer.Invited)
-            Effects.Tell(hospital, _order.Offered);
+            Effects.Tell(hospital, _request.Offered);
     }
 
     private void OnAnswer(IRoundAnswer answer)
     {
-        var hospital = answer.Hospital;
-        var isAwaited = _roll.Awaited.Contains(hospital);
+        if (answer is Reported or SumsWanted or StartWanted)
+        {
+            Effects.Send(Peer.Parent, answer);
+            return;
+        }
+        if (!_roll.Awaited.Contains(answer.Hospital))
+            return;
+
         switch (answer)
         {
-            case Reported or SumsWanted or StartWanted:
-                Effects.Send(Peer.Parent, answer);
+            case Queued when Phase == RoundPhase.Training && _request.Job.Outline.MayQueue:
+                Postpone(answer.Hospital);
                 return;
-            case Queued when isAwaited && Phase == RoundPhase.Training && _order.Job.Outline.MayQueue:
-                Postpone(hospital);
-                return;
-            case Declined declined when isAwaited:
+            case Declined declined:
                 Drop(declined);
                 break;
-            case Ready when isAwaited && Phase == RoundPhase.Training:
-                _ready.Add(hospital);
+            case Ready when Phase == RoundPhase.Training:
+                _ready.Add(answer.Hospital);
                 break;
-            case Deal deal when isAwaited && Phase == RoundPhase.Training && Offer.IsGuarded:
+            case Deal deal when Phase == RoundPhase.Training && Offer.IsGuarded:
                 Take(deal);
                 break;
-            case Upload upload when isAwaited
-                && Phase == (Offer.IsGuarded ? RoundPhase.MaskedInput : RoundPhase.Training):
+            case Upload upload when Phase == UploadPhase:
                 Take(upload);
                 break;
-            case Consistency or UnmaskResponse when isAwaited && _recovery is not null:
+            case Consistency or UnmaskResponse when _recovery is not null:
                 _recovery.Take(answer, Now);
                 break;
             default:
                 return;
         }
-        Settle();
+        AdvancePhase();
     }
 
     // A hospital whose program waits for another job gets the whole time once the program starts.
@@ -211,62 +246,87 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private void Take(Deal deal)
     {
-        var isWhole = deal.Envelopes.Length == Offer.Invited.Length
-            && deal.Dealer.Escrows.Length == Offer.Invited.Length
-            && Offer.Invited.Index().All(holder => holder.Item == deal.Hospital
-                || deal.Dealer.Escrows[holder.Index].Length == SecretKey.Size
-                && deal.Envelopes[holder.Index].Length == GuardedAttempt.EnvelopeSize);
-        if (!isWhole)
+        if (!IsWellFormed(deal))
             _roll.Drop(deal.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
         else if (_roll.Take(deal.Hospital))
             _deals.Add(deal.View, deal.Hospital, deal);
     }
 
+    // A deal has an envelope and an escrow for each invited hospital. The dealer's own ones are not read.
+    private bool IsWellFormed(Deal deal)
+    {
+        var escrows = deal.Dealer.Escrows;
+        if (deal.Envelopes.Length != Offer.Invited.Length || escrows.Length != Offer.Invited.Length)
+            return false;
+        var others = Offer.Invited.Index().Where(holder => holder.Item != deal.Hospital);
+        return others.All(holder => escrows[holder.Index].Length == SecretKey.Size
+            && deal.Envelopes[holder.Index].Length == GuardedAttempt.EnvelopeSize);
+    }
+
     private void Take(Upload upload)
     {
-        var (vector, part) = (upload.Vector, upload.Contribution);
-        var hasArrived = vector.Words is { IsInMemory: true } or Payload.Spooled or Payload.InSum;
-        var isWhole = vector.IsWellFormed && hasArrived
-            && part.Nonce.Length == Contribution.NonceSize && upload.Iteration >= 0 && upload.Iteration <= Id.Round
-            && part.Note is null or { Scope.Length: <= SignedLedgerHead.LongestScope }
-            && (part.Note is null || part.Note.Hospital == part.Hospital);
-        if (!isWhole)
+        if (!IsWellFormed(upload))
         {
             _roll.Drop(upload.Hospital, SumFaults.SecaggMalformed, "Its upload is not a vector.");
             return;
         }
 
         _roll.Take(upload.Hospital);
+        var vector = upload.Vector;
         var shape = new UploadShape(upload.View, vector.WordBits, vector.Words.Length, upload.Iteration);
-        var group = _uploads.Add(
-            shape, upload.Hospital, upload with { Vector = vector with { Words = Payload.Empty }, Pieces = default });
+        var header = upload with { Vector = vector with { Words = Payload.Empty }, Pieces = default };
+        var group = _uploads.Add(shape, upload.Hospital, header);
         Aggregator.Ask(new AggregationProtocol.AddVector(Id, group, vector));
+    }
+
+    private bool IsWellFormed(Upload upload)
+    {
+        var words = upload.Vector.Words;
+        var hasArrived = words.IsInMemory || words is Payload.Spooled or Payload.InSum;
+        if (!upload.Vector.IsWellFormed || !hasArrived)
+            return false;
+        if (upload.Iteration < 0 || upload.Iteration > Id.Round)
+            return false;
+        var contribution = upload.Contribution;
+        if (contribution.Nonce.Length != Contribution.NonceSize)
+            return false;
+        if (contribution.Note is not { } ledgerHead)
+            return true;
+        return ledgerHead.Scope.Length <= SignedLedgerHead.LongestScope && ledgerHead.Hospital == contribution.Hospital;
     }
 
     private void Drop(Declined declined)
     {
         var dropout = _roll.Describe(declined);
         _roll.Drop(dropout);
-        var isAboutJob = declined.Reason is DropReason.Done or DropReason.OtherDraw
-            || declined.Reason == DropReason.Rejected && declined.Subject == Id.Round - 1
-            && HospitalSet.Holds(_order.Previous, declined.Hospital);
-        if (declined.Reason is not (DropReason.Done or DropReason.OtherDraw))
+        var wantsOtherStep = declined.Reason is DropReason.Done or DropReason.OtherDraw;
+        if (!wantsOtherStep)
             Log(dropout);
-        if (!isAboutJob || Phase != RoundPhase.Training)
-            return;
-        var word = (declined.Reason, declined.Subject);
-        _declines[word] = _declines.GetValueOrDefault(word) + 1;
-        if (_declines[word] >= Thresholds.Convincing)
+        var isAboutJob = wantsOtherStep || RejectsPreviousSum(declined);
+        if (isAboutJob && Phase == RoundPhase.Training)
+            CountVote(declined);
+    }
+
+    private bool RejectsPreviousSum(Declined declined) => declined.Reason == DropReason.Rejected
+        && declined.Subject == Id.Round - 1 && HospitalSet.Holds(_request.Previous, declined.Hospital);
+
+    // One hospital may lie. So the hub believes a claim about the job only if enough hospitals make it.
+    private void CountVote(Declined declined)
+    {
+        var claim = (declined.Reason, declined.Subject);
+        _votes[claim] = _votes.GetValueOrDefault(claim) + 1;
+        if (_votes[claim] >= Thresholds.Convincing)
             End(new Agreed(Id, declined.Reason, declined.Subject, _roll.Dropped), isOverFor: []);
     }
 
     // Skips a refusal that an earlier round has logged.
     private void Log(Dropout dropout)
     {
-        var isKnown = _order.Refusals.Any(known =>
+        var isKnown = _request.Refusals.Any(known =>
             known.Hospital == dropout.Hospital && known.Reason == dropout.Reason && known.Number == dropout.Number);
         // If too few hospitals are ready, the job's end names the refusals.
-        if (isKnown || dropout.IsRefusal && _order.Offered.Stage == OfferStage.Asks && !_isConfirmed)
+        var isDeferred = dropout.IsRefusal && _request.Offered.Stage == OfferStage.Asks && !_isConfirmed;
+        if (isKnown || isDeferred)
             return;
         if (dropout.IsLasting)
             Effects.Warn("Round {RoundId}: {Hospital} is out: {Reason}, {Detail} The job asks this hospital again only "
@@ -284,39 +344,45 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     private bool CanMakeSum(IReadOnlyCollection<HospitalId> hospitals)
     {
         var needsAll = !Offer.IsGuarded && hub.HospitalsUseMasks;
-        return (!needsAll || hospitals.Count == Offer.Invited.Length) && AreEnough(hospitals);
+        if (needsAll && hospitals.Count != Offer.Invited.Length)
+            return false;
+        return AreEnough(hospitals);
     }
 
-    // If the others are too few, the attempt waits for a return until its deadline, unless no return can save it.
-    private bool CanEndWithoutGone()
+    // Whether the phase can end before its deadline, because it waits only for disconnected hospitals.
+    private bool CanEndWithoutDisconnected()
     {
         var silent = _roll.Awaited.Where(hospital => _isConfirmed || !_ready.Contains(hospital)).ToList();
         if (!silent.TrueForAll(hub.Hospitals.IsGone))
             return false;
-        return _recovery is not null || AreEnough(Answered) || !AreEnough(Answered.Union(_roll.Awaited));
+        if (_recovery is not null || AreEnough(Answered))
+            return true;
+        // The others are too few. Wait for a reconnection, unless even that cannot reach the quorum.
+        return !AreEnough(Answered.Union(_roll.Awaited));
     }
 
     // A hospital that is ready has answered the only question so far.
     private void DropSilent()
     {
-        if (Phase == RoundPhase.Training && !_isConfirmed)
+        if (AwaitsConfirmation)
         {
             foreach (var hospital in _ready)
                 _roll.Take(hospital);
         }
         _roll.DropSilent();
-        Settle();
+        AdvancePhase();
     }
 
     // Ends the phase if no further answer can come, or if none is needed.
-    private void Settle()
+    private void AdvancePhase()
     {
-        if (_isOver || _collected is not null && _recovery is null)
+        var awaitsSum = _collected is not null && _recovery is null;
+        if (_isOver || awaitsSum)
             return;
         if (_recovery is not null)
-            SettleRecovery(_recovery);
-        else if (Phase == RoundPhase.Training && _ready.Count > 0 && !_isConfirmed)
-            SettleReadiness();
+            AdvanceRecovery(_recovery);
+        else if (AwaitsConfirmation && _ready.Count > 0)
+            CheckReadiness();
         else if (_roll.Awaited.Count > 0)
             return;
         else if (Phase == RoundPhase.Training && Offer.IsGuarded)
@@ -325,13 +391,13 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             EndUploads();
     }
 
-    private void SettleReadiness()
+    private void CheckReadiness()
     {
         var willing = Answered.ToList();
         if (CanMakeSum(willing))
             Confirm(willing);
         else if (_roll.Awaited.All(_ready.Contains))
-            FailWith(willing);
+            FailBelowQuorum(willing);
     }
 
     // Hospitals that have not answered yet get the confirmed offer too.
@@ -341,14 +407,16 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         foreach (var dropout in _roll.Dropped.Where(dropout => dropout.IsRefusal))
             Log(dropout);
         var done = _deals.Hospitals.Union(_uploads.Hospitals);
-        _roll.Begin(
-            RoundPhase.Training, _roll.Awaited.Union(willing).Except(done).ToList(), Terms.Participation.Deadline, Now);
-        var confirmed = _order.Offered with { Stage = OfferStage.Confirmed };
+        var awaited = _roll.Awaited.Union(willing).Except(done).ToList();
+        _roll.Begin(RoundPhase.Training, awaited, Terms.Participation.Deadline, Now);
+        var confirmed = _request.Offered with { Stage = OfferStage.Confirmed };
         foreach (var hospital in Offer.Invited.Where(_roll.Awaited.Contains))
             Effects.Tell(hospital, confirmed);
-        Settle();
+        AdvancePhase();
     }
 
+    // Keeps the largest group of hospitals with the same view, and drops the others. If that group is too small, it
+    // fails the attempt, and returns null.
     private Majority<TKey, TAnswer>.Group? ChooseGroup<TKey, TAnswer>(Majority<TKey, TAnswer> answers)
         where TKey : notnull
     {
@@ -358,7 +426,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             _roll.Drop(other, SumFaults.SecaggViewMismatch, "It has another state or plan than most other hospitals.");
         if (CanMakeSum(hospitals))
             return group;
-        FailWith(hospitals);
+        FailBelowQuorum(hospitals);
         return null;
     }
 
@@ -396,10 +464,10 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private void OnAdded(SealedVector vector)
     {
-        if (_survivors is { } fixedSet)
+        if (_survivors is not null)
         {
-            var unmasked = fixedSet.Sum with { Vector = vector };
-            Finish(new RoundClosed(unmasked, fixedSet.Iteration, fixedSet.Stored, fixedSet.Dropped));
+            var unmasked = _survivors.Sum with { Vector = vector };
+            Finish(new RoundClosed(unmasked, _survivors.Iteration, _survivors.Stored, _survivors.Dropped));
             return;
         }
 
@@ -427,7 +495,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         _recovery.Begin(Terms.PhaseDeadline, Now);
     }
 
-    private void SettleRecovery(Recovery recovery)
+    private void AdvanceRecovery(Recovery recovery)
     {
         if (recovery.TakeRequest() is { } request)
             Aggregator.Ask(request);
@@ -444,10 +512,13 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             Fail(number, reason);
     }
 
-    private void Finish(RoundClosed ended) =>
-        End(ended, isOverFor: Offer.Invited.Where(hospital => ended.Dropped.Any(drop => drop.Hospital == hospital)));
+    private void Finish(RoundClosed ended)
+    {
+        var dropped = Offer.Invited.Where(hospital => ended.Dropped.Any(drop => drop.Hospital == hospital));
+        End(ended, isOverFor: dropped);
+    }
 
-    private void FailWith(IReadOnlyCollection<HospitalId> present) =>
+    private void FailBelowQuorum(IReadOnlyCollection<HospitalId> present) =>
         End(Shortage.Explain(Id, present, Quorum, Offer.Participants.Length, _roll.Dropped), Offer.Invited);
 
     private void Fail(FaultNumber number, string reason) =>
@@ -458,7 +529,8 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         _isOver = true;
         // If only the database has failed, the attempt continues from the journal.
-        if (outcome is not RoundFailed failed || failed.Number != FileFaults.JournalFailed)
+        var willResume = outcome is RoundFailed failed && failed.Number == FileFaults.JournalFailed;
+        if (!willResume)
         {
             foreach (var hospital in isOverFor)
                 Effects.Tell(hospital, new AttemptClosed(Id));

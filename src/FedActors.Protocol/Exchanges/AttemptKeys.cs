@@ -7,7 +7,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>One hospital's keys for one attempt. They mask one vector, and are wiped then. Not thread-safe.</summary>
+/// <summary>The client's masking step of secure aggregation: one hospital's keys for one attempt at a round. It holds
+/// a seed for the pairwise mask with each other hospital. The keys mask one vector, and are then erased. Not
+/// thread-safe.</summary>
 public sealed class AttemptKeys : IDisposable
 {
     private readonly Dictionary<HospitalId, SecretKey> _seeds = [];
@@ -36,13 +38,13 @@ public sealed class AttemptKeys : IDisposable
 
     internal Seal Seal { get; }
 
-    /// <summary>The only answer of a direct attempt.</summary>
-    /// <param name="vector">x. It is masked in place, and the upload keeps it.</param>
+    /// <summary>Masks the vector for an attempt without dropout recovery. It needs no self mask.</summary>
+    /// <param name="vector">The encoded update. It is masked in place, and the upload keeps it.</param>
     /// <param name="note">As <see cref="Contribution.Note"/>.</param>
     /// <exception cref="InvalidOperationException">The attempt is guarded.</exception>
     public RoundProtocol.Upload MaskDirectly(byte[] vector, SignedLedgerHead? note)
     {
-        // The hub could recover the pair masks, and the vector would have no other.
+        // With dropout recovery, the hub could reconstruct the pairwise masks. The vector would then have no mask.
         if (Offer.IsGuarded)
             throw new InvalidOperationException("A guarded attempt needs an own mask.");
         return Mask(vector, note, Offer.Invited, ownSeed: null);
@@ -65,7 +67,8 @@ public sealed class AttemptKeys : IDisposable
     internal SecretKey DeriveEnvelopeKey(HospitalId other, HospitalId dealer) =>
         _boxKeys[other].Derive(new CanonicalWriter("FA/envelope-key/v1").Hospital(dealer));
 
-    /// <param name="together">S, sorted.</param>
+    /// <summary>Tags the vector, adds the one-time pad and the masks, and erases the keys.</summary>
+    /// <param name="together">The hospitals that mask together, sorted.</param>
     internal RoundProtocol.Upload Mask(
         byte[] vector, SignedLedgerHead? note, ImmutableArray<HospitalId> together, SecretKey? ownSeed)
     {
@@ -74,16 +77,17 @@ public sealed class AttemptKeys : IDisposable
         LinearTag.Clamp(vector, shape.WordBits, Offer.Invited.Length);
         var tag = Seal.ComputeTag(vector);
         var contribution = new Contribution(Self, DeriveNonce(tag), note);
-        var name = Masks.Name(together);
+        var groupHash = Masks.Name(together);
 
         using var masks = new Masks();
         masks.Add(Seal.DerivePad(contribution));
         foreach (var other in together.Where(other => other != Self))
-            masks.AddPair(_seeds[other], Self, other, name);
+            masks.AddPair(_seeds[other], Self, other, groupHash);
         if (ownSeed is not null)
-            masks.Add(Masks.DeriveOwn(ownSeed, name));
+            masks.Add(Masks.DeriveOwn(ownSeed, groupHash));
         Dispose();
-        var masked = SealedVector.Of(shape.WordBits, masks.Apply(tag, vector, shape.WordBits), vector);
+        var maskedTag = masks.Apply(tag, vector, shape.WordBits);
+        var masked = SealedVector.Of(shape.WordBits, maskedTag, vector);
         return new RoundProtocol.Upload(Offer.Id, Seal.View, contribution, masked);
     }
 

@@ -1,6 +1,7 @@
-//  A guarded attempt, at a hospital
-//      The hospital shares two secrets among the invited hospitals. The own seed removes its own mask if it survives.
-//      The escrow key removes its pair masks if it drops out. The others release shares of exactly one of the two.
+//  Secure aggregation with dropout recovery (a guarded attempt), at a hospital
+//      The hospital splits two secrets into Shamir shares for the invited hospitals. The own seed removes its self mask
+//      if it survives. The escrow key removes its pairwise masks if it drops out. The others release shares of exactly
+//      one of the two.
 //  Source:   Bonawitz et al., CCS 2017. The escrow replaces their key agreement in each round.
 //  Proof:    BlindSums.md, "Guarded attempt"; Thresholds.md
 
@@ -10,7 +11,6 @@ using System.Security.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.Messages.RoundProtocol;
@@ -18,9 +18,10 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 namespace FedActors.Protocol.Exchanges;
 
 /// <summary>
-/// Answers the hub's three questions after a <see cref="RoundProtocol.Deal"/>. A repeated question gets the same
-/// answer. Each method throws <see cref="FaultException"/> if it refuses its question. The attempt is over then:
-/// dispose it. Not thread-safe.
+/// The client's side of secure aggregation with dropout recovery. The constructor deals the secret shares. The three
+/// <c>Answer</c> methods are the later phases: upload the masked vector, sign the list of survivors, and release
+/// shares. A repeated request gets the same answer. Each method throws <see cref="FaultException"/> if it refuses a
+/// request. The attempt is then over: dispose it. Not thread-safe.
 /// </summary>
 public sealed class GuardedAttempt : IDisposable
 {
@@ -49,11 +50,12 @@ public sealed class GuardedAttempt : IDisposable
         _note = note;
         _ownSeed = SecretKey.Draw(random);
         using var escrowKey = SecretKey.Draw(random);
-        var (envelopes, escrows) = Share(escrowKey, random);
-        Deal = new Deal(Id, new Dealer(keys.Self, _ownSeed.Identify(), escrowKey.Identify(), escrows), View, envelopes);
+        var (envelopes, escrows) = SplitSecrets(escrowKey, random);
+        var dealer = new Dealer(keys.Self, _ownSeed.Identify(), escrowKey.Identify(), escrows);
+        Deal = new Deal(Id, dealer, View, envelopes);
     }
 
-    /// <summary>The answer to the offer.</summary>
+    /// <summary>The first message: the encrypted shares, and the commitments to the two secrets.</summary>
     public Deal Deal { get; }
 
     /// <summary>The job, round and attempt.</summary>
@@ -63,7 +65,7 @@ public sealed class GuardedAttempt : IDisposable
 
     private Thresholds Thresholds => _keys.Seal.Shape.Thresholds;
 
-    /// <summary>What a hospital signs about the sets of an attempt.</summary>
+    /// <summary>The digest that a hospital signs in the consistency check.</summary>
     public static Digest DescribeSets(
         Digest view, ImmutableArray<HospitalId> dealers, ImmutableArray<HospitalId> survivors) =>
         new CanonicalWriter("FA/consistency/v1").Digest(view).Hospitals(dealers).Hospitals(survivors).Seal();
@@ -96,7 +98,8 @@ public sealed class GuardedAttempt : IDisposable
         if (!_survivors.IsEmpty && !_survivors.SequenceEqual(survivors.Hospitals))
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of survivors.");
         _survivors = survivors.Hospitals;
-        return new Consistency(Id, _keys.Self, key.Sign(DescribeSets(View, _inbox.Dealers, _survivors)));
+        var sets = DescribeSets(View, _inbox.Dealers, _survivors);
+        return new Consistency(Id, _keys.Self, key.Sign(sets));
     }
 
     /// <summary>Releases shares, if a quorum of the survivors has signed the same sets as this hospital.</summary>
@@ -128,7 +131,7 @@ public sealed class GuardedAttempt : IDisposable
     /// <summary>A name without any secret.</summary>
     public override string ToString() => $"guarded attempt {Id}";
 
-    /// <summary>Turns a pair's seed into its escrow, or an escrow into its seed.</summary>
+    /// <summary>Encrypts a pairwise seed under the escrow key, or decrypts it: both are the same XOR.</summary>
     internal static SecretKey ToggleEscrow(ReadOnlySpan<byte> value, SecretKey escrowKey, HospitalId other)
     {
         using var pad = escrowKey.Derive(new CanonicalWriter("FA/escrow/v1").Hospital(other));
@@ -137,21 +140,22 @@ public sealed class GuardedAttempt : IDisposable
         return SecretKey.Copy(toggled.Span);
     }
 
-    private (ImmutableArray<ByteString> Envelopes, ImmutableArray<ByteString> Escrows) Share(
+    // For each other hospital: an envelope with its two shares, and the pairwise seed encrypted under the escrow key.
+    private (ImmutableArray<ByteString> Envelopes, ImmutableArray<ByteString> Escrows) SplitSecrets(
         SecretKey escrowKey, IRandomSource random)
     {
         var holders = _keys.Offer.Invited;
-        using var ofSeed = new SecretBuffer(holders.Length * ShareSize);
-        using var ofEscrow = new SecretBuffer(holders.Length * ShareSize);
-        ShamirSecretSharing.Split(_ownSeed.Span, Thresholds.Quorum, random, ofSeed.Span);
-        ShamirSecretSharing.Split(escrowKey.Span, Thresholds.Quorum, random, ofEscrow.Span);
+        using var seedShares = new SecretBuffer(holders.Length * ShareSize);
+        using var escrowShares = new SecretBuffer(holders.Length * ShareSize);
+        ShamirSecretSharing.Split(_ownSeed.Span, Thresholds.Quorum, random, seedShares.Span);
+        ShamirSecretSharing.Split(escrowKey.Span, Thresholds.Quorum, random, escrowShares.Span);
         var envelopes = new ByteString[holders.Length];
         var escrows = new ByteString[holders.Length];
         foreach (var (index, holder) in holders.Index())
         {
             var both = new SecretBuffer(2 * ShareSize);
-            ofSeed.Span.Slice(index * ShareSize, ShareSize).CopyTo(both[..ShareSize]);
-            ofEscrow.Span.Slice(index * ShareSize, ShareSize).CopyTo(both[ShareSize..]);
+            seedShares.Span.Slice(index * ShareSize, ShareSize).CopyTo(both[..ShareSize]);
+            escrowShares.Span.Slice(index * ShareSize, ShareSize).CopyTo(both[ShareSize..]);
             if (holder == _keys.Self)
             {
                 _shares[holder] = both;
@@ -193,9 +197,11 @@ public sealed class GuardedAttempt : IDisposable
         throw SumFaults.Refuse(SumFaults.SecaggBadShare, $"The envelope of {dealer} cannot be opened.");
     }
 
+    // Never both shares: together, the two secrets would remove all masks from the dealer's vector.
     private ByteString ChooseShare(HospitalId dealer)
     {
         var both = _shares[dealer];
-        return new ByteString(HospitalSet.Holds(_survivors, dealer) ? both[..ShareSize] : both[ShareSize..]);
+        var hasSurvived = HospitalSet.Holds(_survivors, dealer);
+        return new ByteString(hasSurvived ? both[..ShareSize] : both[ShareSize..]);
     }
 }

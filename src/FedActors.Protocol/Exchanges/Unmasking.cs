@@ -14,10 +14,11 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>All that the hub needs to remove the masks of a guarded attempt.</summary>
-/// <param name="Invited">I, sorted. A holder's share has its position in this list.</param>
-/// <param name="Dealers">S, sorted.</param>
-/// <param name="Survivors">U, sorted.</param>
+/// <summary>The last step of secure aggregation with dropout recovery. The hub reconstructs one secret of each hospital
+/// from the survivors' Shamir shares, and removes the masks that have not cancelled in the sum.</summary>
+/// <param name="Invited">The invited hospitals, sorted. A holder's share has its position in this list.</param>
+/// <param name="Dealers">The hospitals that have dealt shares, sorted.</param>
+/// <param name="Survivors">The hospitals whose vectors are in the sum, sorted.</param>
 /// <param name="Responses">At least <paramref name="Quorum"/>, from different survivors. Each has one share of the
 /// right length for each dealer.</param>
 public sealed record Unmasking(
@@ -31,14 +32,14 @@ public sealed record Unmasking(
     public UInt128 Apply(UInt128 tag, Memory<byte> words, int wordBits)
     {
         var together = Masks.Name([.. Dealers.Select(dealer => dealer.Hospital)]);
-        var first = Responses[..Quorum];
-        var combiner = new ShareCombiner(ListPositions(first));
+        var holders = Responses[..Quorum];
+        var combiner = new ShareCombiner(ListPositions(holders));
         using var masks = new Masks();
         foreach (var (index, dealer) in Dealers.Index())
         {
             var hasSurvived = HospitalSet.Holds(Survivors, dealer.Hospital);
             var commitment = hasSurvived ? dealer.SeedCommitment : dealer.EscrowCommitment;
-            using var secret = Combine(combiner, first, index, commitment) ?? Correct(index, commitment);
+            using var secret = Combine(combiner, holders, index, commitment) ?? CorrectErrors(index, commitment);
             if (hasSurvived)
                 masks.Subtract(Masks.DeriveOwn(secret, together));
             else
@@ -58,17 +59,19 @@ public sealed record Unmasking(
         }
     }
 
-    private SecretKey Correct(int dealer, Digest commitment)
+    // Some shares are wrong. Reed-Solomon decoding may correct them; if not, try sets of holders that leave some out.
+    private SecretKey CorrectErrors(int dealer, Digest commitment)
     {
         using var secret = new SecretBuffer(Size);
-        using var shares = Gather(Responses, dealer);
+        using var shares = GatherShares(Responses, dealer);
         var wrong = new bool[Responses.Length];
-        if (ShareDecoder.TryDecode(ListPositions(Responses), shares.Span, Quorum, secret.Span, wrong)
-            && Match(secret, commitment) is { } decoded)
+        var isDecoded = ShareDecoder.TryDecode(ListPositions(Responses), shares.Span, Quorum, secret.Span, wrong);
+        if (isDecoded && CheckCommitment(secret, commitment) is { } decoded)
             return decoded;
         foreach (var holders in ListSmallerSets())
         {
-            if (Combine(new ShareCombiner(ListPositions(holders)), holders, dealer, commitment) is { } found)
+            var combiner = new ShareCombiner(ListPositions(holders));
+            if (Combine(combiner, holders, dealer, commitment) is { } found)
                 return found;
         }
         var name = Dealers[dealer].Hospital;
@@ -80,24 +83,31 @@ public sealed record Unmasking(
     private IEnumerable<ImmutableArray<UnmaskResponse>> ListSmallerSets()
     {
         var spare = Responses.Length - Quorum;
-        var withoutOne = Responses.Select((_, index) => Responses.RemoveAt(index));
-        if (spare == 1)
-            return withoutOne;
-        if (spare == 2)
-            return withoutOne.SelectMany((rest, first) => rest[first..].Select((_, at) => rest.RemoveAt(first + at)));
-        return [];
+        if (spare is not (1 or 2))
+            yield break;
+        for (var first = 0; first < Responses.Length; first++)
+        {
+            var rest = Responses.RemoveAt(first);
+            if (spare == 1)
+            {
+                yield return rest;
+                continue;
+            }
+            for (var second = first; second < rest.Length; second++)
+                yield return rest.RemoveAt(second);
+        }
     }
 
     private static SecretKey? Combine(
         ShareCombiner combiner, ImmutableArray<UnmaskResponse> holders, int dealer, Digest commitment)
     {
-        using var shares = Gather(holders, dealer);
+        using var shares = GatherShares(holders, dealer);
         using var secret = new SecretBuffer(Size);
         combiner.Combine(shares.Span, secret.Span);
-        return Match(secret, commitment);
+        return CheckCommitment(secret, commitment);
     }
 
-    private static SecretKey? Match(SecretBuffer secret, Digest commitment)
+    private static SecretKey? CheckCommitment(SecretBuffer secret, Digest commitment)
     {
         var key = SecretKey.Copy(secret.Span);
         if (key.Identify() == commitment)
@@ -106,7 +116,7 @@ public sealed record Unmasking(
         return null;
     }
 
-    private static SecretBuffer Gather(ImmutableArray<UnmaskResponse> holders, int dealer)
+    private static SecretBuffer GatherShares(ImmutableArray<UnmaskResponse> holders, int dealer)
     {
         var shares = new SecretBuffer(holders.Length * Size);
         foreach (var (index, holder) in holders.Index())

@@ -3,8 +3,9 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>A sum of sealed vectors. Addition is exact, so their order does not matter. If the words of the vectors are
-/// in a <see cref="RunningSum"/> already, only their tags are added here. Not thread-safe.</summary>
+/// <summary>The hub's accumulator in secure aggregation: the modular sum of masked vectors, and of their tags. Addition
+/// is exact, so the order does not matter. If the words of the vectors are in a <see cref="RunningSum"/> already, only
+/// their tags are added here. Not thread-safe.</summary>
 public sealed class VectorSum(int wordBits, int bytes)
 {
     private byte[]? _words;
@@ -19,7 +20,7 @@ public sealed class VectorSum(int wordBits, int bytes)
     /// <inheritdoc cref="Payload.AddTo" path="/exception"/>
     public void Add(SealedVector vector)
     {
-        var running = vector.Words is Payload.InSum { IsInMemory: false } added ? added.Sum : null;
+        var running = FindRunningSum(vector.Words);
         if (_count > 0 && running != _running)
             throw new InvalidOperationException("The vectors of one sum must arrive in the same way.");
         _running = running;
@@ -37,6 +38,9 @@ public sealed class VectorSum(int wordBits, int bytes)
     public SealedVector ToVector() => _running is null
         ? SealedVector.Of(wordBits, _tag, Words)
         : SealedVector.Of(wordBits, _tag, []) with { Words = _running.Finish(_count) };
+
+    // A finished sum has its bytes in memory, and is added like any other vector.
+    private static RunningSum? FindRunningSum(Payload words) => words.IsInMemory ? null : (words as Payload.InSum)?.Sum;
 
     private byte[] CreateZeros()
     {

@@ -1,4 +1,4 @@
-//  The tag of a vector
+//  A linear message authentication code (MAC): the tag of a vector
 //      t = sum of r_j * x_j mod 2^128. x_j is a word as a signed integer. r_j is the j-th unsigned 64-bit word of a key
 //      stream. The tag of a sum is the sum of the tags, as long as no word wraps.
 //  Source:   the authentication of SPDZ2k (Cramer et al., CRYPTO 2018). A tag mod 2^w would miss half of all changes
@@ -17,7 +17,8 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>Computes tags, and keeps words so small that their sum cannot wrap.</summary>
+/// <summary>An additively homomorphic MAC, with which a hospital verifies that the hub has not changed a sum. It also
+/// clamps the words of a vector, so that a sum cannot overflow.</summary>
 public static class LinearTag
 {
     private const int WordsAtOnce = 1024;
@@ -41,8 +42,8 @@ public static class LinearTag
         return tag;
     }
 
-    /// <summary>Limits each signed word to ±⌊(2^(w−1) − 1) / hospitals⌋. A code leaves so much room that this changes
-    /// no true value.</summary>
+    /// <summary>Limits each signed word to ±⌊(2^(w−1) − 1) / hospitals⌋. The fixed-point encoding leaves so much
+    /// headroom that this changes no valid value.</summary>
     public static void Clamp(Span<byte> words, int wordBits, int hospitals)
     {
         if (wordBits == 32)

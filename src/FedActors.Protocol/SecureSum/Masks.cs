@@ -4,7 +4,9 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>The key streams that one vector gets or loses. The object owns their keys.</summary>
+/// <summary>The masks of secure aggregation that are added to one vector, or subtracted from it. Each mask is the
+/// pseudorandom stream that a key expands to. This object collects and owns the keys, and applies all masks in one
+/// pass.</summary>
 public sealed class Masks : IDisposable
 {
     private readonly List<SecretKey> _keys = [];
@@ -16,18 +18,18 @@ public sealed class Masks : IDisposable
     /// <summary>Subtracts the mask that this key expands to.</summary>
     public void Subtract(SecretKey key) => Include(key, isSubtracted: true);
 
-    /// <summary>The mask of a pair, as <paramref name="self"/> applies it. The other hospital applies its opposite.
-    /// </summary>
-    /// <param name="together">S: the hospitals that mask together.</param>
+    /// <summary>A pairwise mask, as <paramref name="self"/> applies it. The other hospital applies it with the opposite
+    /// sign, so that the two cancel in the sum.</summary>
+    /// <param name="together">The hash of the hospitals that mask together: see <see cref="Name"/>.</param>
     public void AddPair(SecretKey seed, HospitalId self, HospitalId other, Digest together) =>
         Include(seed.Derive(new CanonicalWriter("FA/pair/v1").Digest(together)), isSubtracted: self > other);
 
-    /// <summary>The key of a hospital's own mask in a guarded attempt.</summary>
+    /// <summary>The key of a hospital's self mask, which only an attempt with dropout recovery has.</summary>
     /// <inheritdoc cref="AddPair" path="/param"/>
     public static SecretKey DeriveOwn(SecretKey seed, Digest together) =>
         seed.Derive(new CanonicalWriter("FA/own/v1").Digest(together));
 
-    /// <summary>Names the hospitals that mask together.</summary>
+    /// <summary>Hashes the set of hospitals that mask together (S in BlindSums.md).</summary>
     public static Digest Name(ImmutableArray<HospitalId> together) =>
         new CanonicalWriter("FA/together/v1").Hospitals(together).Seal();
 

@@ -1,6 +1,7 @@
-//  The seal of a sum
-//      Each hospital adds a tag to its vector, and a pad to both. Tag and pad come from the job key, which the hub
-//      lacks. So the hub can add vectors, but can neither read nor change their sum.
+//  Additively homomorphic authenticated encryption
+//      Each hospital computes a linear MAC (the tag) of its vector, and adds a pseudorandom one-time pad to both. The
+//      keys of tag and pad come from the job key, which the hub lacks. So the hub can add vectors, but can neither read
+//      nor change their sum.
 //  Proof:    BlindSums.md, "Confidentiality" and "Integrity"
 
 using System.Runtime.InteropServices;
@@ -10,7 +11,9 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>Seals vectors and opens sums, for one hospital's own view of one attempt.</summary>
+/// <summary>Hides the sum of a secure aggregation from the hub. It derives the tag and the pad that encrypt ("seal") a
+/// hospital's vector, and it decrypts and verifies ("opens") the sum. It is bound to one hospital's view of one
+/// attempt.</summary>
 public sealed class Seal
 {
     private readonly SecretKey _jobKey;
@@ -20,16 +23,17 @@ public sealed class Seal
     {
         _jobKey = jobKey;
         Shape = shape;
-        var limits = shape.Thresholds;
+        var thresholds = shape.Thresholds;
         View = jobKey.Authenticate(new CanonicalWriter("FA/view/v1")
             .Digest(offer.Hash).Digest(shape.Plan).Int32(shape.WordBits).Int32(shape.Words)
-            .Int32(limits.Corrupt).Int32(limits.Quorum).Int32(limits.MinSurvivors));
+            .Int32(thresholds.Corrupt).Int32(thresholds.Quorum).Int32(thresholds.MinSurvivors));
     }
 
     /// <summary>The number and the width of the words that this seal covers.</summary>
     public SumShape Shape { get; }
 
-    /// <summary>Names everything that the hospitals must agree on. Without the job key, it reveals nothing.</summary>
+    /// <summary>A keyed hash of all that the hospitals must agree on. Without the job key, it reveals nothing.
+    /// </summary>
     public Digest View { get; }
 
     /// <summary>Whether a sum has the hospitals and the length that its offer allows. This reads no word.</summary>
@@ -37,15 +41,18 @@ public sealed class Seal
     {
         var offer = sum.Offer;
         var hospitals = sum.ListHospitals();
-        var least = Math.Max(Shape.Thresholds.MinSurvivors, Thresholds.LeastHospitals);
+        var minHospitals = Math.Max(Shape.Thresholds.MinSurvivors, Thresholds.LeastHospitals);
         if (!offer.IsGuarded)
-            least = Math.Max(least, offer.Invited.Length);
+            minHospitals = Math.Max(minHospitals, offer.Invited.Length);
+        if (hospitals.Length < minHospitals)
+            return false;
+        if (!HospitalSet.IsSortedSubset(hospitals, offer.Invited))
+            return false;
         var vector = sum.Vector;
-        return hospitals.Length >= least && HospitalSet.IsSortedSubset(hospitals, offer.Invited)
-            && vector.IsWellFormed && vector.WordBits == Shape.WordBits && vector.Words.Bytes.Length == Shape.Bytes;
+        return vector.IsWellFormed && vector.WordBits == Shape.WordBits && vector.Words.Bytes.Length == Shape.Bytes;
     }
 
-    /// <summary>The words of the true sum. Null for any other sum.</summary>
+    /// <summary>Decrypts a sum, and verifies its tag. Returns its words, or null if it is not authentic.</summary>
     public byte[]? Open(SealedSum sum)
     {
         if (!Fits(sum))
@@ -67,10 +74,10 @@ public sealed class Seal
         return LinearTag.ComputeInParallel(key, words, Shape.WordBits);
     }
 
-    internal SecretKey DerivePad(Contribution of)
+    internal SecretKey DerivePad(Contribution sender)
     {
-        var purpose = new CanonicalWriter("FA/pad/v1").Digest(View).Hospital(of.Hospital).Bytes(of.Nonce);
-        return _jobKey.Derive(SignedLedgerHead.Write(of.Note, purpose));
+        var purpose = new CanonicalWriter("FA/pad/v1").Digest(View).Hospital(sender.Hospital).Bytes(sender.Nonce);
+        return _jobKey.Derive(SignedLedgerHead.Write(sender.Note, purpose));
     }
 
     private static bool AreEqual(UInt128 one, UInt128 other) => CryptographicOperations.FixedTimeEquals(
