@@ -8,8 +8,10 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a StepWorker and a SessionWorker for
-/// each job, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
+/// The persistent actor that represents one hospital, a client in federated learning. It only hosts the
+/// <see cref="HospitalMachine"/>, which makes all decisions. It passes messages in, and carries out effects.
+/// Parent: the site. Children: a <see cref="StepWorker"/> (local training) and a <see cref="SessionWorker"/>
+/// (secure aggregation) for each job, and one <see cref="StudyWorker"/>. Persistence id: <c>hospital-{id}</c>.
 /// </summary>
 public sealed class HospitalAgent : JournalingActor
 {
@@ -43,16 +45,23 @@ public sealed class HospitalAgent : JournalingActor
             base.OnCommand(message);
     }
 
-    // The data officer writes files, so a decision also counts if the node is stopped.
-    // The agent looks before every message.
+    // The data officer's approvals and privacy policy are files, so that they can change while the node is stopped.
+    // The agent checks both before every message, and wraps the message in a notice of each change.
     protected override object AddNews(object input)
     {
-        if (_site.Studies?.Book.Read() is { } book && !ReferenceEquals(book, _book))
-            input = new HospitalMachine.BookChanged(_book = book, input);
-        if (_site.ReadPrivacy?.Invoke() is not { } privacy || ReferenceEquals(privacy, _privacy))
-            return input;
-        _privacy = privacy;
-        return new HospitalMachine.PolicyChanged(privacy, input);
+        var book = _site.Studies?.Book.Read();
+        if (book is not null && !ReferenceEquals(book, _book))
+        {
+            _book = book;
+            input = new HospitalMachine.BookChanged(book, input);
+        }
+        var privacy = _site.ReadPrivacy?.Invoke();
+        if (privacy is not null && !ReferenceEquals(privacy, _privacy))
+        {
+            _privacy = privacy;
+            input = new HospitalMachine.PolicyChanged(privacy, input);
+        }
+        return input;
     }
 
     protected override void CarryOut(Effect effect)
@@ -74,6 +83,7 @@ public sealed class HospitalAgent : JournalingActor
         }
     }
 
+    // Backpressure: confirms that the workers have handled all messages so far.
     // An actor answers Identify after all earlier messages, and also if it has stopped.
     private static async Task ConfirmAsync(Backlog.Receipt receipt, IActorRef[] workers)
     {

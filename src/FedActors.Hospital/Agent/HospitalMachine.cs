@@ -11,10 +11,15 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// One hospital. Each job that the officer has approved has its own <see cref="RoundParticipation"/>. This machine owns
-/// what the jobs share: the approvals, the heads of the other hospitals' ledgers, the privacy budget that is kept for
-/// jobs about to begin, and the trainers. After a restart, the hospital needs a new key generation, and then catches
-/// up. It answers nothing about a study or a job before its <see cref="RecordKeeper"/> has heard the witnesses.
+/// The state machine of one hospital, a client in federated learning. It admits only the jobs that the data officer has
+/// approved, and routes the hub's messages to one <see cref="RoundParticipation"/> for each job. It owns what the jobs
+/// share: the approvals, the reservations of privacy budget, the trainers, and the newest hashes (heads) of the other
+/// hospitals' privacy ledgers, which let it witness a rollback.
+/// <para>
+/// After a restart, the hospital needs a new key exchange, and then catches up on the rounds that it has missed. It
+/// answers nothing about a study or a job until its <see cref="RecordKeeper"/> has compared the hospital's own records
+/// with the heads that its witnesses remember. This detects a disk that was restored from an old backup.
+/// </para>
 /// </summary>
 public sealed class HospitalMachine : StateMachine
 {
@@ -46,10 +51,10 @@ public sealed class HospitalMachine : StateMachine
     /// An honest hub runs half as many.</summary>
     public const int MostJobs = 64;
 
-    // So many messages wait for the witnesses. The hub's deadline or its next question makes up for an older one.
-    private const int MostHeld = 2 * MostJobs;
+    // The most messages that wait for the witnesses. A dropped one ends in the hub's timeout, or is asked again.
+    private const int MaxHeldMessages = 2 * MostJobs;
 
-    private const int MostLogged = 1000;
+    private const int MaxLoggedRefusals = 1000;
 
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
@@ -60,7 +65,7 @@ public sealed class HospitalMachine : StateMachine
     private bool _awaitsWitnesses;
     private Peer _scheduler = Peer.Nobody;
     private StudyBook _book = StudyBook.Empty;
-    private DateTime _judgedDay;
+    private DateTime _approvalsCheckedOn;
     private Peer.Child? _inbox;
 
     public HospitalMachine(HospitalSite site)
@@ -94,7 +99,8 @@ public sealed class HospitalMachine : StateMachine
 
     protected override void React(object input, Peer sender)
     {
-        if (input is StudyProtocol.IStudyQuestion or WitnessProtocol.LedgersAsked && sender != _scheduler)
+        var isFromScheduler = input is StudyProtocol.IStudyQuestion or WitnessProtocol.LedgersAsked;
+        if (isFromScheduler && sender != _scheduler)
             AskKeeper(shown: null, sender);
         Dispatch(input, sender);
     }
@@ -166,12 +172,12 @@ public sealed class HospitalMachine : StateMachine
 
     private void Hold(object message, Peer sender)
     {
-        if (_held.Count >= MostHeld)
+        if (_held.Count >= MaxHeldMessages)
             _held.Dequeue();
         _held.Enqueue((message, sender));
     }
 
-    // The hospital cannot begin a conversation. So it announces its heads in the scheduler's last one.
+    // Only the hub can open a conversation. So the hospital sends its heads to the scheduler that asked last.
     private void AskKeeper(WitnessProtocol.HeadsShown? shown, Peer scheduler)
     {
         _scheduler = scheduler;
@@ -183,7 +189,8 @@ public sealed class HospitalMachine : StateMachine
     private void OnExchanged(WitnessProtocol.HeadsRemembered answer)
     {
         Effects.Send(_scheduler, answer);
-        _awaitsWitnesses &= answer.Waiting != default;
+        if (answer.Waiting == default)
+            _awaitsWitnesses = false;
         while (!_awaitsWitnesses && _held.TryDequeue(out var next))
             Dispatch(next.Message, next.Sender);
     }
@@ -193,10 +200,10 @@ public sealed class HospitalMachine : StateMachine
         var name = message.Id.Job;
         // A result outlives its job, and even its author's key. So these messages need only the study's approval.
         var isAfterJob = message is ResultProtocol.ReleaseWanted or RoundProtocol.JobClosed;
-        if (_jobs.TryGetValue(name, out var job) && job.IsAfterJob && !isAfterJob)
-            Leave(job);
-        if (!_jobs.TryGetValue(name, out job))
-            job = Join(message, isAfterJob, sender);
+        // Any other message needs the job's own approval, so the hospital must join again.
+        if (!isAfterJob && _jobs.GetValueOrDefault(name) is { IsAfterJob: true } ended)
+            Leave(ended);
+        var job = _jobs.GetValueOrDefault(name) ?? Join(message, isAfterJob, sender);
         job?.Receive(message, sender);
     }
 
@@ -205,7 +212,7 @@ public sealed class HospitalMachine : StateMachine
     {
         var name = message.Id.Job;
         var judge = CreateJudge();
-        if (judge is not null && Judge(judge, name, isAfterJob) is { } objection)
+        if (FindObjection(judge, name, isAfterJob) is { } objection)
         {
             Refuse(message, objection, sender);
             return null;
@@ -216,14 +223,16 @@ public sealed class HospitalMachine : StateMachine
         if (_jobs.Count == 0)
             Effects.Repeat(new Sweep(), SweepInterval);
         var permit = judge?.GrantPermit(_book.FindJob(name)!) ?? Site.FixedPermit!;
-        return _jobs[name] = new RoundParticipation(this, permit) { IsAfterJob = isAfterJob };
+        var participation = new RoundParticipation(this, permit) { IsAfterJob = isAfterJob };
+        _jobs[name] = participation;
+        return participation;
     }
 
     private void Refuse(IRoundMessage message, Objection objection, Peer sender)
     {
         if (message is RoundProtocol.JobClosed or RoundProtocol.AttemptClosed)
             return;
-        if (_loggedRefusals.Count >= MostLogged)
+        if (_loggedRefusals.Count >= MaxLoggedRefusals)
             _loggedRefusals.Clear();
         // A hub that invents jobs must not fill the memory or the log.
         if (_book.FindJob(message.Id.Job) is { } job && _loggedRefusals.Add((job.Name, objection.Number)))
@@ -231,8 +240,11 @@ public sealed class HospitalMachine : StateMachine
         Effects.Send(sender, objection.ToMessage(message.Id, Id));
     }
 
-    private Objection? Judge(StudyJudge judge, string job, bool isAfterJob)
+    // Null if the job is approved, or if this site needs no approvals.
+    private Objection? FindObjection(StudyJudge? judge, string job, bool isAfterJob)
     {
+        if (judge is null)
+            return null;
         var answer = isAfterJob ? judge.JudgeRelease(job) : judge.Judge(_book.FindJob(job)?.Hash ?? default);
         return answer.Verdict == Verdict.Approved ? null : Objection.Unapproved(answer);
     }
@@ -241,10 +253,10 @@ public sealed class HospitalMachine : StateMachine
     private void CheckApprovalsIfOutdated()
     {
         var renewed = Site.Renewed();
-        if (ReferenceEquals(renewed, Site) && Now.UtcDateTime.Date == _judgedDay)
+        if (ReferenceEquals(renewed, Site) && Now.UtcDateTime.Date == _approvalsCheckedOn)
             return;
         Site = renewed;
-        _judgedDay = Now.UtcDateTime.Date;
+        _approvalsCheckedOn = Now.UtcDateTime.Date;
         CheckApprovals();
     }
 
@@ -254,21 +266,27 @@ public sealed class HospitalMachine : StateMachine
         var judge = CreateJudge();
         foreach (var job in _jobs.Values.ToArray())
         {
-            if (judge is not null && Judge(judge, job.Name, job.IsAfterJob) is { } objection)
+            if (FindObjection(judge, job.Name, job.IsAfterJob) is { } objection)
                 Leave(job, objection);
-            else if (judge?.GrantPermit(_book.FindJob(job.Name)!) is { } permit && !permit.IsSameAs(job.Permit))
+            else if (HasOutdatedPermit(judge, job))
                 Leave(job, new Objection(DropReason.NeedsKeys, "The study has a new snapshot or other people here."));
             else
                 job.Reconsider();
         }
     }
 
+    private bool HasOutdatedPermit(StudyJudge? judge, RoundParticipation job)
+    {
+        var current = judge?.GrantPermit(_book.FindJob(job.Name)!);
+        return current is not null && !current.IsSameAs(job.Permit);
+    }
+
     // Null without studies. The roster must be the one that the sessions get.
     private StudyJudge? CreateJudge()
     {
-        if (Site.Studies is not { Reader: var reader })
+        if (Site.Studies is null)
             return null;
-        return new StudyJudge(reader, _book, Site.Describe(Now) with { Roster = Site.Security.Roster });
+        return new StudyJudge(Site.Studies.Reader, _book, Site.Describe(Now) with { Roster = Site.Security.Roster });
     }
 
     // JobClosed can get lost. But the hub names all unfinished jobs before it begins one.
@@ -292,7 +310,7 @@ public sealed class HospitalMachine : StateMachine
         Effects.Forward(_inbox, question, asker);
     }
 
-    // This machine ends now. Leave all rounds, or the hub waits for it.
+    // The actor stops after a failed write. Withdraw from all rounds, or the hub waits until its timeout.
     private void Abandon(string reason)
     {
         Effects.Error("The journal of {Hospital} refused a write: {Reason}", Id, reason);
@@ -301,7 +319,7 @@ public sealed class HospitalMachine : StateMachine
     }
 
     /// <summary>Frees all memory of a job. Its files stay.</summary>
-    /// <param name="objection">What an open attempt hears; null if there is none.</param>
+    /// <param name="objection">The reason that the hub gets for an open attempt; null to send none.</param>
     internal void Leave(RoundParticipation job, Objection? objection = null)
     {
         if (objection is not null)
@@ -317,8 +335,11 @@ public sealed class HospitalMachine : StateMachine
     {
         var others = _jobs.Values.Where(job => job.Name != request.Job).Select(job => job.Reservation)
             .OfType<ChargeRequest>().ToList();
-        if (others.Count == 0 || Site.Privacy is not { Ledger.Ledger: var ledger, Policy.Lifetime: var limit })
+        if (others.Count == 0 || Site.Privacy?.Ledger is null)
             return false;
+        // These are trial charges. The ledger is immutable, and nothing is written.
+        var ledger = Site.Privacy.Ledger.Ledger;
+        var limit = Site.Privacy.Policy.Lifetime;
         // The trainer reports what the ledger itself refuses.
         if (ledger.Charge(request, limit, Now) is LedgerDecision.Denied)
             return false;

@@ -12,31 +12,34 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// A hospital's part in one approved job. An offer takes this way:
+/// A hospital's part in the rounds of one approved job. The hub offers each round, and the hospital either uploads a
+/// masked update for secure aggregation, or declines with a reason. An offer passes these stages:
 /// <code>
-///   JobSession            Participation          StepExecutor              JobSession
-///   folds the last sum,   checks the policy,     charges the ledger,     seals and masks
-///   derives the step  ──▶ reserves budget    ──▶ answers, records    ──▶ the vector      ──▶ hub
+///   JobSession              this class               StepExecutor               JobSession
+///   applies the last sum,   checks the policy,       charges the ledger,        encrypts and masks
+///   derives the step    ──▶ reserves privacy     ──▶ computes the update,   ──▶ the update         ──▶ hub
+///                           budget                   records its release
 /// </code>
-/// The session and the trainer work on other threads. Each of their answers passes here, after the machine has looked
-/// for new decisions of the officer. The session has one task at a time, and further messages wait for it.
+/// The session and the trainer (<see cref="StepExecutor"/>) run on other threads. Each of their answers returns here,
+/// so an approval that the data officer has just withdrawn still stops the update. The session has one task at a time,
+/// and further messages wait in a queue.
 /// </summary>
 internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit) : IDisposable
 {
     private const string UnexpectedDetail = "An unexpected error occurred at the hospital. See the hospital's log.";
 
     // An honest hub has a few open messages. A flood must not fill the memory.
-    private const int MostWaiting = 64;
+    private const int MaxQueuedMessages = 64;
 
     // The hub's JobClosed message can get lost. So a silent job is freed after this time.
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromHours(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromHours(1);
 
     private readonly JobBuffers _buffers = new();
-    private readonly Queue<(object Message, Peer Sender)> _waiting = new();
+    private readonly Queue<(object Message, Peer Sender)> _queue = new();
     private readonly HashSet<string> _logged = [];                              // later rounds do not repeat a line
     private SessionTask? _task;
-    private Turn? _turn;
-    private RoundId? _newest;
+    private Turn? _turn;                                                        // of the newest offer
+    private RoundId? _newest;                                                   // of an offer or a key exchange
     private RoundId? _lastUpdate;
     private RoundId? _lastOffered;
     private DateTimeOffset _offeredAt;
@@ -60,13 +63,16 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     {
         get
         {
-            var silence = hospital.Now - LastHeard - LongestSilence;
-            if (_turn is null or { Phase: Phase.Declined })
+            var silence = hospital.Now - LastHeard - IdleTimeout;
+            if (ActiveTurn is null)
                 return silence > TimeSpan.Zero;
-            // The hub may begin the deadline anew until it has passed once, and for the longest queue after that.
+            // The hub can extend an open round: to twice its deadline, plus the longest wait in a queue.
             return (silence - RoundProtocol.LongestQueue) / 2 > permit.Job.Job.Terms.Participation.Deadline;
         }
     }
+
+    // The attempt that the hospital still takes part in.
+    private Turn? ActiveTurn => _turn?.Phase == Phase.Declined ? null : _turn;
 
     private ReactionBuilder Effects => hospital.Effects;
 
@@ -81,7 +87,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
             _lastOffered = message.Id;
             _offeredAt = hospital.Now;
         }
-        if (_waiting.Count < MostWaiting)
+        if (_queue.Count < MaxQueuedMessages)
             Enqueue(message, sender);
     }
 
@@ -98,12 +104,13 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
             else if (!IsWithdrawn(effect))
                 Effects.Add(effect);
         }
-        Continue();
+        ProcessQueue();
     }
 
     public void OnTrained(StepExecutor.Result result)
     {
-        if (_turn is not { } turn || !ReferenceEquals(result.Task, turn.Task))
+        var turn = _turn;
+        if (turn is null || !ReferenceEquals(result.Task, turn.Task))
             return;
         turn.Task = null;
         switch (result)
@@ -146,14 +153,16 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     /// <summary>The policy may have changed. Leaves the open attempt unless the new rules allow it too.</summary>
     public void Reconsider()
     {
-        if (_turn is { Phase: not Phase.Declined } turn && StepRules.Check(turn.Round, hospital.Site) is { } objection)
+        if (ActiveTurn is not { } turn)
+            return;
+        if (StepRules.Check(turn.Round, hospital.Site) is { } objection)
             DeclineStep(turn, objection);
     }
 
     /// <summary>Tells the hub that the hospital answers none of its open questions.</summary>
     public void Withdraw(Objection objection)
     {
-        if (_turn is { Phase: not Phase.Declined } turn)
+        if (ActiveTurn is { } turn)
             Effects.Send(turn.Sender, objection.ToMessage(turn.Offer.Id, hospital.Id));
         if (_task is { Request: IRoundMessage open })
             Effects.Send(_task.Call.Sender, objection.ToMessage(open.Id, hospital.Id));
@@ -167,8 +176,8 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         hospital.Trainers.Close(Name);
         hospital.Compute(CreateTask(new SessionRequest.CloseSession(), Peer.Nobody));
         _task = null;
-        // These belong to the job's next start, or somebody waits for their answer.
-        while (_waiting.TryDequeue(out var next))
+        // Requeue the hub's messages: they belong to the job's next start, or the hub waits for an answer.
+        while (_queue.TryDequeue(out var next))
         {
             if (next.Message is IRoundMessage)
                 Effects.Forward(Peer.Self, next.Message, next.Sender);
@@ -185,13 +194,13 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
 
     private void Enqueue(object request, Peer sender)
     {
-        _waiting.Enqueue((request, sender));
-        Continue();
+        _queue.Enqueue((request, sender));
+        ProcessQueue();
     }
 
-    private void Continue()
+    private void ProcessQueue()
     {
-        while (_task is null && _waiting.TryDequeue(out var next))
+        while (_task is null && _queue.TryDequeue(out var next))
             Handle(next.Message, next.Sender);
     }
 
@@ -204,31 +213,36 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
                 _turn.Stage = offered.Stage;
                 AnswerAgain(_turn);
                 break;
-            case RoundProtocol.Offered { Offer: var late } when late.Generation == _turn?.Offer.Generation
-                && late.Serial < _turn.Offer.Serial:
+            case RoundProtocol.Offered offered when IsSuperseded(offered.Offer):
                 break;
-            case SessionRequest.Mask mask when _turn is not { Phase: Phase.Answered } || _turn.Offer != mask.Offer:
+            case SessionRequest.Mask mask when !IsAnswered(mask.Offer):
                 _buffers.Return(mask.Update);
                 break;
-            // Connections repeat messages. The job may have continued since.
-            case RoundProtocol.JobClosed closed when _newest is null || _newest.IsBefore(closed.Id) || closed.IsFinal:
+            case RoundProtocol.JobClosed closed:
                 OnJobClosed(closed);
-                break;
-            case RoundProtocol.JobClosed:
                 break;
             case RoundProtocol.AttemptClosed closed:
                 if (closed.Id == _turn?.Offer.Id)
                     EndTurn();
-                Ask(closed, sender);
+                SendToSession(closed, sender);
                 break;
             default:
-                Ask(message, sender);
+                SendToSession(message, sender);
                 break;
         }
     }
 
+    private bool IsSuperseded(Offer offer) =>
+        offer.Generation == _turn?.Offer.Generation && offer.Serial < _turn.Offer.Serial;
+
+    private bool IsAnswered(Offer offer) => _turn?.Phase == Phase.Answered && _turn.Offer == offer;
+
     private void OnJobClosed(RoundProtocol.JobClosed closed)
     {
+        // Connections repeat messages. The job may have continued since.
+        var hasContinued = _newest is not null && !_newest.IsBefore(closed.Id);
+        if (hasContinued && !closed.IsFinal)
+            return;
         if (!IsAfterJob)
             Effects.Info("Job {Job} has ended or pauses. The last round for which {Hospital} made an update: {Round}",
                 Name, hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
@@ -237,7 +251,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         hospital.Leave(this);
     }
 
-    private void Ask(object request, Peer sender)
+    private void SendToSession(object request, Peer sender)
     {
         if (request is RoundProtocol.Offered or KeyProtocol.HelloWanted)
             _newest = ((IRoundMessage)request).Id;
@@ -251,11 +265,13 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     // The policy has changed while the session was masking the vector.
     private bool IsWithdrawn(Effect effect)
     {
-        if (_turn is not { Phase: Phase.Declined } turn || effect is not Effect.Send { Message: IRoundAnswer answer })
+        if (_turn?.Phase != Phase.Declined)
+            return false;
+        if (effect is not Effect.Send { Message: IRoundAnswer answer })
             return false;
         var helpsSum = answer is RoundProtocol.Upload or RoundProtocol.Deal or RoundProtocol.Consistency
             or RoundProtocol.UnmaskResponse;
-        return helpsSum && answer.Id == turn.Offer.Id;
+        return helpsSum && answer.Id == _turn.Offer.Id;
     }
 
     private void OnNews(SessionNews news, Peer sender)
@@ -263,21 +279,22 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         switch (news)
         {
             case SessionNews.StepDerived derived:
-                Begin(derived);
+                BeginTurn(derived);
                 break;
             case SessionNews.NewGeneration:
                 EndTurn();
                 break;
             case SessionNews.StorageDue:
-                _waiting.Enqueue((new SessionRequest.Store(), sender));
+                _queue.Enqueue((new SessionRequest.Store(), sender));
                 break;
         }
     }
 
-    private void Begin(SessionNews.StepDerived derived)
+    private void BeginTurn(SessionNews.StepDerived derived)
     {
         EndTurn();
-        var turn = _turn = new Turn(derived);
+        var turn = new Turn(derived);
+        _turn = turn;
         var run = turn.Round.Run;
         if (_logged.Add("offered"))
             Effects.Info("Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}",
@@ -344,8 +361,10 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         return false;
     }
 
-    // The objection describes the step, and every step but the first can follow from sums.
-    private void DeclineStep(Turn turn, Objection objection) => Decline(turn, objection, turn.Offer.Id.Round > 1);
+    // The objection describes the step. Every step but the first can depend on aggregates that the hub must not learn,
+    // so the objection is then encrypted for the researchers.
+    private void DeclineStep(Turn turn, Objection objection) =>
+        Decline(turn, objection, isSealed: turn.Offer.Id.Round > 1);
 
     private void Decline(Turn turn, Objection objection, bool isSealed = false)
     {
@@ -374,7 +393,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         Reservation = null;
     }
 
-    /// <summary>The answer to one offer.</summary>
+    /// <summary>The hospital's state in one attempt at a round, from the offer to the answer.</summary>
     private sealed class Turn(SessionNews.StepDerived derived) : IDisposable
     {
         private readonly CancellationTokenSource _stop = new();
@@ -399,7 +418,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         public SessionRequest.Decline? Refusal { get; set; }
 
         /// <summary>Whether the hospital must say that it is ready before it computes or pays anything.</summary>
-        public bool MustAsk => Stage == OfferStage.Asks || Stage == OfferStage.Usual && Round.BeginsGrant;
+        public bool MustAsk => Stage == OfferStage.Asks || (Stage == OfferStage.Usual && Round.BeginsGrant);
 
         // The trainer may still read the token, so its source is only cancelled.
         public void Dispose() => _stop.Cancel();

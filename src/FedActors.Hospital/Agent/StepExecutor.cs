@@ -19,8 +19,10 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// Opens a hospital's patients for one job, and answers each <see cref="Step"/>. This class reads data and
-/// charges the ledger, so its host gives it a thread of its own, and one task at a time.
+/// A hospital's local computation in a round, also called its trainer. It runs one <see cref="Step"/>, such as local
+/// training or a query, on the hospital's patients, and returns the encoded update. With differential privacy, it
+/// charges the privacy ledger before it reads any patient. It records each update in the release record before the
+/// update can leave. It blocks on data and disks, so its host gives it a thread of its own, and one task at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
 public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
@@ -74,15 +76,15 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The round ended before the training finished.</summary>
     public sealed record Cancelled(Train Task) : Result(Task);
 
-    /// <summary>An unexpected exception. No update may leave. If a job with noise was reading patients, the book of
-    /// studies has an incident now.</summary>
+    /// <summary>An unexpected exception. No update may leave. If a job with differential privacy was reading
+    /// patients, the book of studies has an incident now.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
     public sealed record StepFailed(Train Task, string Reason) : Result(Task);
 
     /// <summary>The job's script or network has failed. The hospital is absent from this round.</summary>
     public sealed record Failed(Train Task, Fault Fault) : Result(Task);
 
-    private readonly HashSet<string> _notes = [];                               // logged for the open job
+    private readonly HashSet<string> _loggedNotes = [];                         // logged for the open job
     private OpenJob? _job;
 
     /// <summary>Whether the log gets a line for each charge.</summary>
@@ -124,7 +126,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             return Release(task, update: null);
         if (privacy is null)
             return await AnswerAsync(task, _job!.View.Data, readiness, noise: null);
-        return await AnswerWithNoiseAsync(task, privacy.Noise);
+        return await AnswerPrivatelyAsync(task, privacy.Noise);
     }
 
     /// <summary>Frees the job's patients. The next task opens them again.</summary>
@@ -151,7 +153,8 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         if (site.Studies is not { } studies)
             return null;
         // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
-        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Round.Run.Hash)
+        var begunPlan = studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan;
+        if (begunPlan == task.Round.Run.Hash)
             return null;
         StudyProtocol.RequestVerdict? answer = null;
         try
@@ -160,7 +163,9 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             {
                 var judge = new StudyJudge(studies.Reader, book, site.GatherFacts());
                 answer = judge.Judge(task.Offer.Id.Job, task.Round.Run.Hash);
-                if (answer.Verdict != Verdict.Approved || book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
+                if (answer.Verdict != Verdict.Approved)
+                    return null;
+                if (book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
                 // If the officer has just renewed the snapshot, this ends the job.
                 return judge.Begin(job, task.Round.Run.Hash) with { Snapshot = task.Permit.Snapshot };
@@ -189,7 +194,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             if (_job?.Hash != task.Round.Run.Hash || _job.Snapshot != snapshot)
             {
                 await CloseAsync();
-                _notes.Clear();
+                _loggedNotes.Clear();
                 var data = await site.Data.OpenAsync(site.Hospital, task.Round.Run, snapshot, default);
                 _job = new OpenJob(task.Round.Run.Hash, snapshot, new DataView(data));
             }
@@ -211,7 +216,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 
         view.Readiness = await step.PrepareAsync(view.Data);
         view.Model = model;
-        foreach (var note in view.Readiness.Notes.Where(_notes.Add))
+        foreach (var note in view.Readiness.Notes.Where(_loggedNotes.Add))
             Log(Severity.Warning, "{Hospital} should check its data: {Note}", site.Hospital, note);
         return view.Readiness;
     }
@@ -227,12 +232,13 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         return null;
     }
 
-    // The ledger is charged. Only now does a job with noise read its patients, and only the charged ones.
-    private async ValueTask<Result> AnswerWithNoiseAsync(Train task, NoiseSource noise)
+    // The ledger is charged. Only now does a job with differential privacy read patients, and only the charged ones.
+    private async ValueTask<Result> AnswerPrivatelyAsync(Train task, NoiseSource noise)
     {
         ReadingWatch.WatchedReading? reading = null;
-        if (TryRecord(() => reading = site.Readings?.Begin(task.Offer.Id, task.LateFrom, task.Stop)) is { } unusable)
-            return new NotRecorded(task, unusable);
+        var recordFault = TryRecord(() => reading = site.Readings?.Begin(task.Offer.Id, task.LateFrom, task.Stop));
+        if (recordFault is not null)
+            return new NotRecorded(task, recordFault);
         try
         {
             var patients = _job!.ReadPatients(task.Round.Step.Sets);
@@ -280,7 +286,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                 ReportSteering(id);
             if (outcome.PatientFailure is { } failure)
                 LogPatientFailure(id, failure);
-            if (outcome.TensorBeyond is { } tensor && _notes.Add(tensor))
+            if (outcome.TensorBeyond is { } tensor && _loggedNotes.Add(tensor))
                 LogShortened(id, tensor);
         }
         catch (OperationCanceledException) when (noise is null || task.Stop.IsCancellationRequested)
@@ -294,7 +300,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             site.OnFailed(e.Faults[0]);
             return new Failed(task, e.Faults[0]);
         }
-        // Noise and the built-in trainers work on copies of the model.
+        // The noise sampler and the built-in trainers work on copies of the model.
         LargeGarbage.Collect(Math.Min(code.Bytes, GC.GetTotalAllocatedBytes() - allocated));
         return Release(task, update);
     }
@@ -315,6 +321,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private ReleaseEntry DescribeVector(Train task) =>
         ReleaseEntry.DescribeVector(site.Hospital, task.Permit, task.Offer, task.Round);
 
+    // Returns the fault if a record cannot be read or written.
     private static Fault? TryRecord(Action record)
     {
         try
@@ -358,7 +365,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private void LogPatientFailure(RoundId id, Exception failure)
     {
         var place = UnexpectedError.Locate(failure);
-        if (_notes.Add(place))
+        if (_loggedNotes.Add(place))
             Log(Severity.Warning, "Some patients of {Hospital} add nothing to {RoundId}, because their computation "
                 + "has failed: {Place}", site.Hospital, id, place);
     }
@@ -378,14 +385,14 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             NumberText.Of(limit.Epsilon, 4));
     }
 
-    /// <param name="View">In a job with noise, it has no patients.</param>
+    /// <param name="View">With differential privacy, it has no patients.</param>
     private sealed record OpenJob(Digest Hash, Digest Snapshot, DataView View)
     {
         private IJobData? _patients;
         private DataView? _restricted;
         private PatientSets _sets;
 
-        /// <summary>Some patients of a job with noise. Call this only after they are charged.</summary>
+        /// <summary>With differential privacy: the patients of these sets. Charge them first.</summary>
         public DataView ReadPatients(PatientSets sets)
         {
             if (_restricted is not null && sets == _sets)

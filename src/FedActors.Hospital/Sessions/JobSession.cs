@@ -11,9 +11,10 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Hospital.Sessions;
 
 /// <summary>
-/// A hospital's side of the protocol for one job: everything between the hub's messages and the step that the hospital
-/// answers. It computes for long and waits for the disk, so only the <see cref="SessionWorker"/> calls it. It sees no
-/// patient. Not thread-safe.
+/// The client side of the round protocol and of secure aggregation, for one job. It exchanges keys, and replays the
+/// aggregates of earlier rounds to derive the next step itself, so that it need not trust the hub. It then masks the
+/// hospital's update, and at the end signs the job's result. It sees no patient. Its calls take long and wait for the
+/// disk, so only the <see cref="SessionWorker"/> makes them. Not thread-safe.
 /// </summary>
 /// <param name="buffers">The job's large arrays. The session shares them with the trainer and the connection.</param>
 public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : IDisposable
@@ -22,11 +23,11 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
     private readonly ReaderMail _mail = new();
     private readonly HashSet<FaultNumber?> _logged = [];
     private Question? _waiting;                                                 // for sums, or for the job's start
-    private KeptVector? _kept;
+    private KeptVector? _kept;                                                  // the update, for a further attempt
     private Sent? _sent;
     private LentWords? _lent;
 
-    /// <summary>Answers a request into the call's effects. It never throws.</summary>
+    /// <summary>Handles a request, and adds the answers to the call's effects. It never throws.</summary>
     public void Handle(object request, SessionCall call)
     {
         var question = FindQuestion(request, call);
@@ -78,7 +79,8 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
 
     private void Dispatch(object request, SessionCall call)
     {
-        if (request is IRoundMessage and not (RoundProtocol.AttemptClosed or RoundProtocol.JobClosed))
+        var isClosing = request is RoundProtocol.AttemptClosed or RoundProtocol.JobClosed;
+        if (request is IRoundMessage && !isClosing)
             call.UseDisk(() => call.Site.Keeper?.RequireCompared());
         switch (request)
         {
@@ -92,11 +94,11 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
             case RoundProtocol.Offered or ResultProtocol.ResultWanted or ResultProtocol.ResultOffered:
                 Answer(new Question((IRoundMessage)request, call.Sender), call);
                 break;
-            case RoundProtocol.Sums sums when _waiting is { } waiting && _replay.Awaits(sums):
-                Update(sums, waiting, call);
+            case RoundProtocol.Sums sums when _waiting is not null && _replay.Awaits(sums):
+                ApplySums(sums, _waiting, call);
                 break;
-            case RoundProtocol.StartSent start when _waiting is { } waiting && _replay.History is null:
-                Begin(start, waiting, call);
+            case RoundProtocol.StartSent start when _waiting is not null && _replay.History is null:
+                ApplyStart(start, _waiting, call);
                 break;
             case RoundProtocol.Inbox or RoundProtocol.Survivors or RoundProtocol.UnmaskRequest:
                 Send(protection.Answer((IRoundMessage)request, call), call);
@@ -113,7 +115,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
                 EndAttempt(closed.Id);
                 break;
             case RoundProtocol.JobClosed closed:
-                End(closed, call);
+                EndJob(closed, call);
                 break;
             case SessionRequest own:
                 Dispatch(own, call);
@@ -137,7 +139,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
                     "The hospital does not have its answer any more.");
             case SessionRequest.Decline decline:
                 EndAttempt(decline.Id);
-                var objection = decline.IsSealed ? Conceal(decline, call) : decline.Objection;
+                var objection = decline.IsSealed ? EncryptReason(decline, call) : decline.Objection;
                 call.Reply(objection.ToMessage(decline.Id, call.Hospital));
                 break;
             case SessionRequest.Store:
@@ -150,7 +152,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
     }
 
     // A file with another length is not fetched. Its sum then fails the check.
-    private void Update(RoundProtocol.Sums sums, Question waiting, SessionCall call)
+    private void ApplySums(RoundProtocol.Sums sums, Question waiting, SessionCall call)
     {
         if (sums.GetPayload() is { IsInMemory: false } file && _replay.MeasureSum(sums.Rounds[0]) is { } length
             && length == file.Length)
@@ -163,7 +165,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         Answer(waiting, call);
     }
 
-    private void Begin(RoundProtocol.StartSent start, Question waiting, SessionCall call)
+    private void ApplyStart(RoundProtocol.StartSent start, Question waiting, SessionCall call)
     {
         var key = protection.RequireGeneration(waiting.Generation, call);
         if (!start.Start.IsInMemory && _replay.ExpectsStart(start.Start, call))
@@ -176,7 +178,8 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         Answer(waiting, call);
     }
 
-    // Each of these questions is about the state after all rounds before its own.
+    // An offer or a request for the result needs the state after all earlier rounds. If the hospital lacks any of their
+    // sums, it asks the hub for them, and the question waits.
     private void Answer(Question question, SessionCall call)
     {
         var message = question.Message;
@@ -184,7 +187,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         _waiting = null;
         RequireRoomInRecord(call);
         // The sum that comes now uses the memory of the last upload.
-        if (_sent?.Answer.Id.IsBefore(message.Id) == true)
+        if (_sent is not null && _sent.Answer.Id.IsBefore(message.Id))
             EndAttempt(_sent.Answer.Id);
         if (_replay.Reach(message, call) is { } request)
         {
@@ -197,9 +200,9 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         if (_kept?.Round < history.NextRound)
             ForgetVector();
         if (message is RoundProtocol.Offered offered)
-            Derive(offered, history, question.Sender, call);
+            DeriveStep(offered, history, question.Sender, call);
         else
-            Sign(question, history, key, call);
+            SignResult(question, history, key, call);
     }
 
     // Each question can add an entry. The record itself counts them, because the hub can end a session.
@@ -211,7 +214,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
                     + "hospital's release record.");
     }
 
-    private void Sign(Question question, JobHistory history, SecretKey key, SessionCall call)
+    private void SignResult(Question question, JobHistory history, SecretKey key, SessionCall call)
     {
         object answer = question.Message switch
         {
@@ -226,7 +229,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
             call.Tell(new SessionNews.StorageDue());
     }
 
-    private void Derive(RoundProtocol.Offered offered, JobHistory history, Peer sender, SessionCall call)
+    private void DeriveStep(RoundProtocol.Offered offered, JobHistory history, Peer sender, SessionCall call)
     {
         var offer = offered.Offer;
         if (history.NextStep is not { } step)
@@ -235,7 +238,9 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
             call.Effects.Send(sender, new RoundProtocol.Reported(offer.Id, _mail.Report(offered, history, call)));
         _replay.RequireOpen(call);
 
-        var draw = call.Job.DrawsHospitals && step.FullWeight is not null ? step.Iteration : 0;
+        // With client sampling, the hub must have drawn the hospitals for this very step.
+        var samplesHospitals = call.Job.DrawsHospitals && step.FullWeight is not null;
+        var draw = samplesHospitals ? step.Iteration : 0;
         if (offer.Draw != draw)
             throw new ObjectionException(
                 new Objection(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
@@ -308,7 +313,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         return answer;
     }
 
-    private Objection Conceal(SessionRequest.Decline decline, SessionCall call)
+    private Objection EncryptReason(SessionRequest.Decline decline, SessionCall call)
     {
         if (IsUnreviewed(_replay.History!, call))
             call.Reply(new RoundProtocol.Reported(decline.Id, _mail.Explain(decline.Objection, call)));
@@ -326,8 +331,8 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         if (question == _waiting)
             _waiting = null;
         var id = question.Message.Id;
-        var isUsual = objection.Reason is DropReason.Done or DropReason.OtherDraw or DropReason.NeedsKeys;
-        if (!isUsual && _logged.Add(objection.Number))
+        var isRoutine = objection.Reason is DropReason.Done or DropReason.OtherDraw or DropReason.NeedsKeys;
+        if (!isRoutine && _logged.Add(objection.Number))
             call.Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", call.Hospital, id, objection.Detail);
         call.Effects.Send(question.Sender, objection.ToMessage(id, call.Hospital));
     }
@@ -344,7 +349,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
     {
         _sent = null;
         protection.EndAttempt();
-        if (_lent?.Loan.TryEnd() == true)
+        if (_lent is not null && _lent.Loan.TryEnd())
             buffers.ReturnIfRented(_lent.Words.AsMemory());
         _lent = null;
     }
@@ -355,10 +360,10 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         _kept = null;
     }
 
-    // With noise, each attempt has a new vector and a new charge.
+    // With differential privacy, each attempt has a new update and a new charge.
     private bool KeepsVector(SessionCall call) => !call.Job.Outline.HasNoise && protection.RepeatsAnswers;
 
-    // The hub can end a session in many ways. None of them may cost the vector.
+    // The hub can end a session in many ways. The kept update must survive each of them.
     private void Close(SessionCall call)
     {
         var modelBytes = _replay.MeasureModel();
@@ -373,9 +378,9 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         }
     }
 
-    private void End(RoundProtocol.JobClosed closed, SessionCall call)
+    private void EndJob(RoundProtocol.JobClosed closed, SessionCall call)
     {
-        // A full disk must not keep the keys.
+        // The keys must be deleted even if the disk is full.
         try
         {
             ClosedSubmissions.Add(closed, call);
