@@ -10,7 +10,7 @@ internal sealed class DiskCheck(NodePlan plan) : FaultCheck
     protected override Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
     {
         var free = new DriveInfo(plan.Data).AvailableFreeSpace;
-        if (free < Doctor.LeastFreeBytes)
+        if (free < StorageDiagnostics.MinFreeBytes)
             faults.Add(new Fault(
                 RuntimeFaults.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", plan.Data,
                 "Free some disk space. The node then continues by itself."));

@@ -164,7 +164,8 @@ public sealed class DoctorTests : IAsyncDisposable
     public void The_delay_of_an_answer_does_not_count_as_a_clock_difference()
     {
         var asked = DateTimeOffset.UnixEpoch;
-        TimeSpan Ahead(int said) => Doctor.Ahead(asked, asked.AddSeconds(said), asked.AddSeconds(10));
+        TimeSpan Ahead(int said) =>
+            ClockDiagnostics.MeasureOffset(asked, asked.AddSeconds(said), asked.AddSeconds(10));
 
         Assert.That(((int[])[-5, 0, 7, 10, 12]).Select(said => Ahead(said).TotalSeconds),
             Is.EqualTo((double[])[-5, 0, 0, 0, 2]));
