@@ -6,43 +6,48 @@ using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Connection;
 
-/// <summary>Adds to the hub's replies what only a job's researchers can read: losses, tests, models, warnings, and the
-/// reasons that follow from sums. Thread-safe.</summary>
+/// <summary>
+/// Completes the hub's replies for a researcher. The hub cannot read a job's losses, test metrics, model hashes and
+/// warnings, or a failure that follows from its aggregates, because the hospitals encrypt these for the researchers.
+/// This class fetches and decrypts them, and fills them into the reply. Thread-safe.
+/// </summary>
 internal sealed class ReplyOpener(HubEndpoint hub)
 {
     // A console stays open for days, and each job may hold a result.
-    private const int MostJobs = 256;
+    private const int MaxCachedJobs = 256;
 
-    private readonly LimitedCache<string, (SealedJob Job, SemaphoreSlim Turn)> _jobs = new(MostJobs);
+    private readonly LimitedCache<string, CachedJob> _jobs = new(MaxCachedJobs);
 
-    /// <summary>The reply as a researcher sees it.</summary>
-    public async Task<HubReply> CompleteAsync(HubReply reply, CancellationToken cancel)
+    /// <summary>Returns the reply with its decrypted values. A reply that needs none is returned as it is.</summary>
+    public async Task<HubReply> CompleteAsync(HubReply reply, CancellationToken cancellationToken)
     {
-        if (NameJob(reply) is not { } name)
+        if (FindJobName(reply) is not { } name)
             return reply;
-        var (job, turn) = _jobs.GetOrAdd(name, () => (new SealedJob(hub, name), new SemaphoreSlim(1)));
-        await turn.WaitAsync(cancel);
+        var (job, gate) = _jobs.GetOrAdd(name, () => new CachedJob(new SealedJob(hub, name), new SemaphoreSlim(1)));
+        await gate.WaitAsync(cancellationToken);
         try
         {
-            // A stream has many lines for each letter.
-            if (reply is not CommittedRound round || round.Round > job.Letters.Newest && !IsPast(round, job))
-                await job.RefreshAsync(cancel);
+            if (NeedsRefresh(reply, job))
+                await job.RefreshAsync(cancellationToken);
             return Complete(reply, job);
         }
         finally
         {
-            turn.Release();
+            gate.Release();
         }
     }
 
-    /// <summary>The result that an earlier reply has needed; null if none has.</summary>
-    public OpenResult? FindResult(string job) =>
-        _jobs.TryGet(job, out var known) && known.Job.Result is { Outcome.IsFinal: true } result ? result : null;
+    /// <summary>A job's final result, if it was already decrypted for an earlier reply; otherwise null.</summary>
+    public OpenResult? FindResult(string job)
+    {
+        if (!_jobs.TryGet(job, out var cached))
+            return null;
+        var result = cached.Job.Result;
+        return result is { Outcome.IsFinal: true } ? result : null;
+    }
 
-    // The last refresh came after a later round. So this one gets no letter.
-    private static bool IsPast(CommittedRound round, SealedJob job) => round.Round < job.Committed - JobNews.MostRounds;
-
-    private static string? NameJob(HubReply reply) => reply switch
+    // Null if the reply needs no decrypted value.
+    private static string? FindJobName(HubReply reply) => reply switch
     {
         CommittedRound round => round.Job,
         FailedAttempt attempt when attempt.Dropped.Any(LetterBox.IsSealed) => attempt.Job,
@@ -53,32 +58,49 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         _ => null,
     };
 
+    // One refresh fetches the progress of many rounds. So a stream of rounds does not need a request for each.
+    private static bool NeedsRefresh(HubReply reply, SealedJob job)
+    {
+        if (reply is not CommittedRound round)
+            return true;
+        var isDecrypted = round.Round <= job.Letters.Newest;
+        // The last refresh came long after this round, so no report about it will follow.
+        var isTooOld = round.Round < job.Committed - JobNews.MostRounds;
+        return !isDecrypted && !isTooOld;
+    }
+
     private static HubReply Complete(HubReply reply, SealedJob job) => reply switch
     {
-        CommittedRound round => RoundFigures.Complete(round, job.Letters),
+        CommittedRound round => AddMetrics(round, job),
         FailedAttempt attempt => job.Letters.Reveal(attempt),
-        RoundListing listing =>
-            listing with { Rounds = [.. listing.Rounds.Select(round => RoundFigures.Complete(round, job.Letters))] },
+        RoundListing listing => listing with { Rounds = [.. listing.Rounds.Select(round => AddMetrics(round, job))] },
         RoundGrid grid => grid with { Curves = RoundFigures.ListCurves(job.Letters.Rounds) },
-        RoundExplanation explanation => explanation with
-        {
-            Committed = explanation.Committed is { } round ? RoundFigures.Complete(round, job.Letters) : null,
-            FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
-            DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
-            Warning = JoinWarnings(job),
-        },
-        JobDetails details => RevealEnd(AddModel(details, job), job),
-        JobStatus status => RevealEnd(status, job),
+        RoundExplanation explanation => CompleteExplanation(explanation, job),
+        JobDetails details => CompleteStatus(AddModel(details, job), job),
+        JobStatus status => CompleteStatus(status, job),
         _ => reply,
     };
 
-    private static JobStatus RevealEnd(JobStatus status, SealedJob job)
+    private static CommittedRound AddMetrics(CommittedRound round, SealedJob job) =>
+        RoundFigures.Complete(round, job.Letters);
+
+    private static RoundExplanation CompleteExplanation(RoundExplanation explanation, SealedJob job) => explanation with
+    {
+        Committed = explanation.Committed is { } round ? AddMetrics(round, job) : null,
+        FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
+        DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
+        Warning = JoinWarnings(job),
+    };
+
+    // Adds the warnings. If the job has failed, the decrypted reason replaces the hub's placeholder.
+    private static JobStatus CompleteStatus(JobStatus status, SealedJob job)
     {
         status = status with { Warning = JoinWarnings(job) };
-        if (status.Fault?.ToFault() is not { } known)
+        if (status.Fault?.ToFault() is not { } hubFault)
             return status;
-        var fault = known.Number == SumFaults.EndedBySum ? job.Result?.Outcome.Fault : job.Letters.Reveal(known);
-        if (fault is null || fault == known)
+        var isInResult = hubFault.Number == SumFaults.EndedBySum;
+        var fault = isInResult ? job.Result?.Outcome.Fault : job.Letters.Reveal(hubFault);
+        if (fault is null || fault == hubFault)
             return status;
         return status with
         {
@@ -89,22 +111,33 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         };
     }
 
+    // Adds the newest model's hash, the round whose model the result holds, and the last evaluation up to that round.
     private static JobDetails AddModel(JobDetails details, SealedJob job)
     {
         var rounds = job.Letters.Rounds.ToList();
-        var trained = rounds.FindAll(round => round.Iteration > 0);
-        if (trained.Count > 0)
-            details = details with { WeightsSha256 = $"{rounds[^1].Model}", ReportedRound = trained[^1].Iteration };
+        var trainingRounds = rounds.FindAll(round => round.Iteration > 0);
+        if (trainingRounds.Count > 0)
+            details = details with
+            {
+                WeightsSha256 = $"{rounds[^1].Model}",
+                ReportedRound = trainingRounds[^1].Iteration,
+            };
 
-        var weights = job.Result?.Result?.WeightsSha256;
-        if (trained.FindLast(round => $"{round.Model}" == weights) is { } kept && kept != trained[^1])
-            details = details with { ModelRound = kept.Iteration, KeepsEarlierModel = true };
+        // A job can keep its best model instead of its last one.
+        var resultHash = job.Result?.Result?.WeightsSha256;
+        var keptRound = trainingRounds.FindLast(round => $"{round.Model}" == resultHash);
+        if (keptRound is not null && keptRound != trainingRounds[^1])
+            details = details with { ModelRound = keptRound.Iteration, KeepsEarlierModel = true };
 
-        var tests = rounds.Where(round => round.FindFigure(RoundFigure.ByHospitals)?.Round <= details.ModelRound)
+        var evaluations = rounds
+            .Where(round => round.FindFigure(RoundFigure.ByHospitals)?.Round <= details.ModelRound)
             .Select(RoundFigures.DescribeEvaluation);
-        return details with { Tested = tests.LastOrDefault(test => test is not null) };
+        return details with { Tested = evaluations.LastOrDefault(evaluation => evaluation is not null) };
     }
 
     private static string? JoinWarnings(SealedJob job) =>
         job.Result?.Result?.Warnings is [_, ..] warnings ? string.Join('\n', warnings) : null;
+
+    /// <param name="Gate">Admits one call at a time, because <see cref="SealedJob"/> is not thread-safe.</param>
+    private sealed record CachedJob(SealedJob Job, SemaphoreSlim Gate);
 }
