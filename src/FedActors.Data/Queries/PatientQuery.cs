@@ -108,10 +108,10 @@ public static partial class PatientQuery
     }
 
     /// <summary>Whether a query reads this file with read_csv.</summary>
-    public static bool IsCsv(string file) => QueryFiles.IsCsv(file);
+    public static bool IsCsv(string file) => FileReaders.IsCsv(file);
 
     /// <summary>The function with which a query reads this file: read_csv, read_json or read_parquet.</summary>
-    public static string ReaderOf(string file) => QueryFiles.FunctionFor(file);
+    public static string ReaderOf(string file) => FileReaders.Choose(file);
 
     private static bool IsPlain(string type) => type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
         || type.EndsWith("INT", StringComparison.Ordinal) || type.EndsWith("INTEGER", StringComparison.Ordinal)
