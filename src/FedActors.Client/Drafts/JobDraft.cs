@@ -120,7 +120,7 @@ public sealed class JobDraft
         if (_table.Files is not { } files || columns > MostBesideImages)
             return false;
         var images = files.Words.Count(file =>
-            Data.Scripts.PatientFolder.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
+            Data.Scripts.ReferencedFiles.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
         return columns == 2 || 2 * images > files.Words.Length;
     }
 }

@@ -51,7 +51,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         try
         {
             var folder = new PatientFolder(patients, patients, source);
-            if (folder.MissingFiles() is { } missing)
+            if (folder.Files.CheckMissing() is { } missing)
                 throw new FaultException(missing);
             await using var trainer = new ScriptTrainer(file.PlaceScript(scratch.FullName, log: _ => { }), folder);
             if ((await trainer.PrepareAsync(job, cancel)).Fault is { } fault)

@@ -80,7 +80,7 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
 
     private List<byte[]> ReadContents(string name)
     {
-        if (PatientFolder.LeavesFolder(name) || name.Trim('.', '/', '\\').Length == 0)
+        if (ReferencedFiles.LeavesFolder(name) || name.Trim('.', '/', '\\').Length == 0)
             return [];
         try
         {

@@ -119,19 +119,20 @@ public sealed class ScriptTrainer : ITrainer
     {
         try
         {
-            _patients = _all.Of(job.Model);
+            _patients = _all.SelectUsable(job.Model);
         }
         catch (FaultException e)
         {
             return e.Faults[0];
         }
-        if (_patients.Gaps is { Length: > 0 } gaps)
-            _site.Log(gaps);
+        if (_patients.Files.DescribeMissing() is { } missing)
+            _site.Log(missing);
         return FindMissingFiles();
     }
 
     // A simulation has checked the files of all its hospitals already.
-    private Fault? FindMissingFiles() => _all.MayQuote ? _patients.MissingFiles() : _all.WithAllRows().MissingFiles();
+    private Fault? FindMissingFiles() =>
+        _all.MayQuote ? _patients.Files.CheckMissing() : _all.WithAllRows().Files.CheckMissing();
 
     // Most scripts fail without training patients, and the count of failures would tell of this hospital.
     private bool HasNobody() => _patients.Trained == 0;

@@ -99,7 +99,7 @@ public sealed record OpenedJob(
     public PatientFolder CreateFolder(ITableModel model, Records train, Records tests, Records? validation = null)
     {
         var folder = PatientFolder.Create(model, train, tests, Source, validation);
-        return folder.MissingFiles() is { } fault ? throw new FaultException(fault) : folder;
+        return folder.Files.CheckMissing() is { } fault ? throw new FaultException(fault) : folder;
     }
 
     /// <summary>Makes the check that a researcher's program makes for a federation.</summary>

@@ -111,7 +111,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
         string[] later = ["node.conf", "log", "pid", "state"];
         var taken = Directory.GetFileSystemEntries(PathOf("")).Select(Path.GetFileName).Concat(later)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        foreach (var name in patients.Names)
+        foreach (var name in patients.Files.Names)
         {
             var top = Path.GetRelativePath(PathOf(""), PathOf(name)).Split(Path.DirectorySeparatorChar)[0];
             if (taken.Contains(top))
@@ -119,7 +119,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
                     $"The job has a file or folder '{top}', but a node needs this name itself.", job.Opened.File.Path,
                     "Rename the file or folder."));
         }
-        patients.LinkFiles(PathOf(""));
+        patients.Files.LinkInto(PathOf(""));
     }
 
     private static JsonObject Describe(PythonEnvironment local) => new()

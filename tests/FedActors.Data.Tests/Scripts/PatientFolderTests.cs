@@ -76,7 +76,7 @@ public sealed class PatientFolderTests
         Zip("berlin.zip", "images/a.png");
         Zip("milan.zip", "images/a.png");
 
-        var fault = new PatientFolder(Rows(0), Rows(), _disk.Query("")).MissingFiles();
+        var fault = new PatientFolder(Rows(0), Rows(), _disk.Query("")).Files.CheckMissing();
 
         Assert.That(fault?.Fix, Does.Contain("two zip archives"));
     }
@@ -97,7 +97,7 @@ public sealed class PatientFolderTests
     {
         _disk.Write("images/a.png", "A");
         var source = _disk.Query("") with { MayQuote = isScreen };
-        var fault = new PatientFolder(Rows(0), Rows(1), source).MissingFiles()!;
+        var fault = new PatientFolder(Rows(0), Rows(1), source).Files.CheckMissing()!;
         Assert.That(fault.Number, Is.EqualTo(InputFaults.DataFileMissing));
         Assert.That($"{fault}", isScreen ? Does.Contain("images/b.png") : Does.Not.Contain("b.png"));
     }
@@ -108,19 +108,19 @@ public sealed class PatientFolderTests
         _disk.Write("images/a.png", "A");
         _disk.Write("images/b.png", "B");
         var (folder, gone) = (new PatientFolder(Rows(0), Rows(1), _disk.Query("")), Path.Combine(_disk.Folder, "images", "a.png"));
-        Assert.That(folder.Gaps, Is.Empty);
+        Assert.That(folder.Files.DescribeMissing(), Is.Null);
         File.Delete(gone);
         if (isLink)
             File.CreateSymbolicLink(gone, "nowhere.png");
         folder.WriteTo(Target);
         Assert.That(Directory.GetFiles(Path.Combine(Target, "images")).Select(Path.GetFileName), Is.EqualTo(["b.png"]));
-        Assert.That(folder.Of(ScriptFor("age")).Gaps, Does.StartWith("1 of the 1"));
+        Assert.That(folder.SelectUsable(ScriptFor("age")).Files.DescribeMissing(), Does.StartWith("1 of the 1"));
     }
 
     [Test]
     public void A_program_gets_no_image_without_a_label()
     {
-        Labelled("1", null, "0").Of(ScriptFor("sick")).WriteTo(Target);
+        Labelled("1", null, "0").SelectUsable(ScriptFor("sick")).WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
     }
 
@@ -177,7 +177,7 @@ public sealed class PatientFolderTests
 
         var patients = new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query(""));
 
-        Assert.That(patients.MissingFiles()?.What, Does.Contain("'mask'").And.Not.Contain("'scan'"));
+        Assert.That(patients.Files.CheckMissing()?.What, Does.Contain("'mask'").And.Not.Contain("'scan'"));
     }
 
     private PatientFolder Labelled(params string?[] labels)
