@@ -48,7 +48,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
         {
             var study = parsed.GetValue(_study)!;
             var finding = OpenOffice(parsed, OfficerCommands.RequireText(parsed, officer))
-                .CheckFinding(study, parsed.GetValue(_column)!, OfficerCommands.RequireText(parsed, reason));
+                .Findings.Check(study, parsed.GetValue(_column)!, OfficerCommands.RequireText(parsed, reason));
             Print(parsed, [new Entry(study, finding)]);
         });
         return command;
@@ -61,7 +61,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
         command.SetAction(parsed =>
         {
             var study = parsed.GetValue(_study)!;
-            var finding = OpenOffice(parsed, officer: "").ReopenFinding(study, parsed.GetValue(_column)!);
+            var finding = OpenOffice(parsed, officer: "").Findings.Reopen(study, parsed.GetValue(_column)!);
             Print(parsed, [new Entry(study, finding)]);
         });
         return command;

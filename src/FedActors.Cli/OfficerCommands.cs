@@ -56,7 +56,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 SeenKeys = parsed.GetValue(keys),
                 SeenVersion = parsed.GetValue(version),
             };
-            Report(parsed, officer.Approve(parsed.GetValue(_study)!, parsed.GetValue(_accept)));
+            Report(parsed, officer.Decisions.Approve(parsed.GetValue(_study)!, parsed.GetValue(_accept)));
         });
         return command;
     }
@@ -70,7 +70,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         command.SetAction(parsed =>
         {
             var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
-            Open(parsed).Release(study, name);
+            Open(parsed).Decisions.Release(study, name);
             terminal.Answer(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
                 $"This hospital signs the result of job {name}. It leaves when all reviewing hospitals have done so.");
         });
@@ -86,7 +86,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
         command.SetAction(parsed =>
         {
-            var review = Open(parsed).Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept));
+            var review = Open(parsed).Decisions.Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept));
             AwaitWitness(parsed);
             Report(parsed, review);
         });
@@ -103,7 +103,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         command.SetAction(parsed =>
         {
             var study = parsed.GetValue(_study)!;
-            Open(parsed).Close(study, DataOfficer.ReadDate(parsed.GetValue(today)!));
+            Open(parsed).Retention.Close(study, SnapshotRetention.ReadDate(parsed.GetValue(today)!));
             terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
                 $"Study {study} has ended, and has no snapshot here.");
         });
@@ -239,7 +239,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 DecideJob(parsed, name, isApproved: false, RequireText(parsed, reason));
                 return;
             }
-            if (verb == "refuse" && Open(parsed).RefuseAmendment(study, RequireText(parsed, reason)))
+            if (verb == "refuse" && Open(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
             {
                 AwaitWitness(parsed);
                 terminal.Answer(parsed.GetValue(json),
@@ -247,7 +247,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                     $"The amendment is refused. The earlier version stays approved. To leave study {study}, withdraw.");
                 return;
             }
-            var verdict = Open(parsed).Refuse(study, RequireText(parsed, reason));
+            var verdict = Open(parsed).Decisions.Refuse(study, RequireText(parsed, reason));
             AwaitWitness(parsed);
             terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
                 verdict == Verdict.Withdrawn
@@ -260,7 +260,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private void DecideJob(ParseResult parsed, string job, bool isApproved, string reason)
     {
         var study = parsed.GetValue(_study)!;
-        Open(parsed).DecideJob(study, job, isApproved, reason);
+        Open(parsed).Decisions.DecideJob(study, job, isApproved, reason);
         if (isApproved)
             Warn(Open(parsed).Review(study));
         else

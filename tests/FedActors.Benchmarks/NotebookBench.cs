@@ -107,7 +107,7 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
         // The hub answers when the hospitals have the study.
         await OperatorClient.AskAsync<StudyDetails>(hub, new Researcher(hub, Silent).SignStudy(file), cancel);
         foreach (var node in Hospitals.Select(hospital => HospitalNode.Read(_federation.PathOf(hospital, "node.conf"))))
-            new DataOfficer(node, "officer", TimeProvider.System).Approve(person);
+            new DataOfficer(node, "officer", TimeProvider.System).Decisions.Approve(person);
     }
 
     private static Process StartNotebook(string folder)

@@ -58,7 +58,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.WriteAllText(In("opted-out.txt"), "p3\r\n p17 \n\nunknown\n");
 
-        var review = Officer.Approve("trial");
+        var review = Officer.Decisions.Approve("trial");
 
         Assert.That((review.Study.Approval!.Patients, review.Candidate!.OptedOut), Is.EqualTo((98, 2)));
         Assert.That(review.ListWarnings().Single(), Does.StartWith("1 of the 3 ids"));
@@ -72,16 +72,19 @@ public sealed class DataOfficerTests : IDisposable
         HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(In("ward.ledger")), HoldoutKeyFile.Draw());
 
         Declare(6);
-        Assert.That(FindRefusal(() => Officer.Approve("noisy")), Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
+        Assert.That(FindRefusal(() => Officer.Decisions.Approve("noisy")),
+            Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
         Declare(100);
-        Assert.That(Officer.Approve("noisy").NeedsDecision, Is.False);
+        Assert.That(Officer.Decisions.Approve("noisy").NeedsDecision, Is.False);
         Declare(6);
         Assert.That(Officer.Glance("noisy").NeedsDecision, Is.True);
-        Assert.That(FindRefusal(() => Officer.Approve("noisy")), Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
+        Assert.That(FindRefusal(() => Officer.Decisions.Approve("noisy")),
+            Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
         Declare(7);
-        Assert.That(Officer.Approve("noisy").NeedsDecision, Is.False);
+        Assert.That(Officer.Decisions.Approve("noisy").NeedsDecision, Is.False);
         WritePatients(200);
-        Assert.That(FindRefusal(() => Officer.Renew("noisy")), Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
+        Assert.That(FindRefusal(() => Officer.Decisions.Renew("noisy")),
+            Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
 
         void Declare(int patients) =>
             File.WriteAllText(In("policy.conf"), $"policy {{ scope = ward, nominal-patients = {patients} }}");
@@ -100,13 +103,14 @@ public sealed class DataOfficerTests : IDisposable
         File.AppendAllText(In("ward.csv"), $"{id},1,true\n");
         File.WriteAllText(In("opted-out.txt"), $"p3\n\n{listed}\n");
 
-        var fault = Assert.Throws<FaultException>(() => Officer.Approve("trial", acceptsDifference: true))!.Faults[0];
+        var fault =
+            Assert.Throws<FaultException>(() => Officer.Decisions.Approve("trial", acceptsDifference: true))!.Faults[0];
 
         Assert.That(fault.Number, Is.EqualTo(DataFaults.OptOutsUnusable));
         Assert.That(fault.Where, Does.EndWith("line 3"));
         Assert.That(fault.What + fault.Fix, Does.Not.Contain(id).And.Not.Contain(listed));
         File.AppendAllText(In("opted-out.txt"), id);
-        Assert.That(Officer.Approve("trial").Study.Approval!.Patients, Is.EqualTo(99));
+        Assert.That(Officer.Decisions.Approve("trial").Study.Approval!.Patients, Is.EqualTo(99));
     }
 
     [Test]
@@ -115,7 +119,7 @@ public sealed class DataOfficerTests : IDisposable
         File.AppendAllText(In("ward.csv"), "P3,1,true\n");
         File.WriteAllText(In("opted-out.txt"), "p3\n");
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(DataFaults.OptOutsUnusable));
+        Assert.That(FindRefusal(() => Officer.Decisions.Approve("trial")), Is.EqualTo(DataFaults.OptOutsUnusable));
     }
 
     [Test]
@@ -123,7 +127,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.WriteAllText(In("opted-out.txt"), "p100\np101\nq7\n7\n---\n");
 
-        Assert.That(Officer.Approve("trial").Study.Approval!.Patients, Is.EqualTo(100));
+        Assert.That(Officer.Decisions.Approve("trial").Study.Approval!.Patients, Is.EqualTo(100));
     }
 
     [TestCase(25, 1, 0, "(1 left)")]
@@ -132,11 +136,11 @@ public sealed class DataOfficerTests : IDisposable
     [TestCase(10, 10, 25, "(10 joined, 10 left)")]
     public void A_large_difference_does_not_hide_a_small_one(int joined, int left, int changed, string small)
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         WritePatients(100 + joined, changed);
         File.WriteAllLines(In("opted-out.txt"), Enumerable.Range(50, left).Select(i => $"p{i}"));
 
-        var fault = Assert.Throws<FaultException>(() => Officer.Renew("trial"))!.Faults[0];
+        var fault = Assert.Throws<FaultException>(() => Officer.Decisions.Renew("trial"))!.Faults[0];
 
         Assert.That(fault.Number, Is.EqualTo(HospitalFaults.SnapshotsDiffer));
         Assert.That(fault.What, Does.Contain(small));
@@ -150,7 +154,7 @@ public sealed class DataOfficerTests : IDisposable
         ApproveVersion("trial", 2);
         WritePatients(patients);
 
-        Assert.That(Officer.Renew("trial").Study.CountJobsLeft(), Is.EqualTo(allowed));
+        Assert.That(Officer.Decisions.Renew("trial").Study.CountJobsLeft(), Is.EqualTo(allowed));
         Assert.That(ApproveVersion("trial", 2).Study.CountJobsLeft(), Is.EqualTo(3));
     }
 
@@ -161,7 +165,7 @@ public sealed class DataOfficerTests : IDisposable
         ApproveVersion("trial", 2);
         WritePatients(125);
 
-        Officer.Renew("trial");
+        Officer.Decisions.Renew("trial");
         Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial").And.Not.Contain("Nothing waits"));
 
         ApproveVersion("trial", 2);
@@ -183,7 +187,7 @@ public sealed class DataOfficerTests : IDisposable
     public void A_new_column_gives_a_new_snapshot_number_only_if_the_patients_differ(int patients, int number)
     {
         Receive("second", plan => plan with { Columns = ["x"] });
-        Officer.Approve("second");
+        Officer.Decisions.Approve("second");
         WritePatients(patients);
         Receive("second", plan => plan with { Version = 2, Reason = "We forgot y.", Columns = ["x", "y"] });
 
@@ -207,10 +211,10 @@ public sealed class DataOfficerTests : IDisposable
     public void From_the_second_version_on_an_approval_must_name_the_version([Values] bool isFirstApproved)
     {
         if (isFirstApproved)
-            Officer.Approve("trial");
+            Officer.Decisions.Approve("trial");
         Receive("trial", plan => plan with { Version = 2, Reason = "More.", UnplannedJobs = 3 });
 
-        var fault = Assert.Throws<FaultException>(() => Officer.Approve("trial"))!.Faults[0];
+        var fault = Assert.Throws<FaultException>(() => Officer.Decisions.Approve("trial"))!.Faults[0];
 
         Assert.That(fault.Number, Is.EqualTo(HospitalFaults.DecisionImpossible));
         Assert.That(fault.Fix, Does.Contain("--study-version"));
@@ -221,7 +225,7 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void The_page_names_duration_and_failure_and_marks_unplanned_jobs_as_a_special_risk()
     {
-        var first = Passage.Clean($"{ApprovalPage.Write(Officer.Approve("trial"))}");
+        var first = Passage.Clean($"{ApprovalPage.Write(Officer.Decisions.Approve("trial"))}");
         Receive("trial", plan => plan with { Version = 2, Reason = "More.", UnplannedJobs = 3 });
 
         var second = Passage.Clean($"{ApprovalPage.Write(Officer.Review("trial"))}");
@@ -237,7 +241,7 @@ public sealed class DataOfficerTests : IDisposable
         double epsilon, int waiting)
     {
         Receive("small", plan => plan with { Budget = new PrivacyBudget(1, 1e-5) });
-        var study = Officer.Approve("small").Study.Signed;
+        var study = Officer.Decisions.Approve("small").Study.Signed;
         var keys = FormattableString.Invariant($"privacy {{ mode = patient-local, epsilon = {epsilon} }}");
         var job = JobFile.Of(SmallFederation.JobText("extra", keys), "job.conf", []).Compile().Within("small");
         var signed = PaperStudy.Wrap(job, study, study.Author) with { Signature = Unchecked };
@@ -253,11 +257,11 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void A_study_warns_of_later_opt_outs_until_it_is_renewed()
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         File.WriteAllText(In("opted-out.txt"), "p3\n");
         Assert.That(Officer.Review("trial").ListWarnings().Single(), Does.Contain("study renew trial"));
 
-        Officer.Renew("trial", acceptsDifference: true);
+        Officer.Decisions.Renew("trial", acceptsDifference: true);
 
         Assert.That(Officer.Review("trial").ListWarnings(), Is.Empty);
     }
@@ -265,10 +269,10 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void A_renewal_keeps_the_snapshot_if_most_patients_are_gone()
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         WritePatients(3);
 
-        Assert.That(FindRefusal(() => Officer.Renew("trial")), Is.EqualTo(HospitalFaults.SnapshotsDiffer));
+        Assert.That(FindRefusal(() => Officer.Decisions.Renew("trial")), Is.EqualTo(HospitalFaults.SnapshotsDiffer));
         Assert.That(Officer.Review("trial").Study.Approval!.Patients, Is.EqualTo(100));
     }
 
@@ -277,7 +281,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.Delete(In("opted-out.txt"));
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(DataFaults.OptOutsUnusable));
+        Assert.That(FindRefusal(() => Officer.Decisions.Approve("trial")), Is.EqualTo(DataFaults.OptOutsUnusable));
         Assert.That(Officer.Review("trial").Verdict, Is.EqualTo(Verdict.Pending));
     }
 
@@ -286,7 +290,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.AppendAllText(In("ward.csv"), "p100,31337,true\n");
 
-        Assert.That(() => Officer.Approve("trial"), Throws.TypeOf<FaultException>());
+        Assert.That(() => Officer.Decisions.Approve("trial"), Throws.TypeOf<FaultException>());
         Assert.That($"{ApprovalPage.Write(Officer.Review("trial"))}",
             Does.Contain("cannot be approved").And.Contain("'x'").And.Not.Contain("31337"));
     }
@@ -298,18 +302,18 @@ public sealed class DataOfficerTests : IDisposable
     public void The_officer_must_accept_a_snapshot_that_differs_by_a_few_patients_even_from_a_deleted_one(
         int patients, bool isFew)
     {
-        var first = Officer.Approve("trial").Study;
+        var first = Officer.Decisions.Approve("trial").Study;
         var job =
             MadeUpStudy.Wrap(Compile("trial", "job", ""), first.Signed.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "trial.job", job));
         Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot));
-        Officer.Refuse("trial", "It is over.");
+        Officer.Decisions.Refuse("trial", "It is over.");
         WritePatients(patients);
         Receive("second");
 
-        Assert.That(FindRefusal(() => Officer.Approve("second")),
+        Assert.That(FindRefusal(() => Officer.Decisions.Approve("second")),
             isFew ? Is.EqualTo(HospitalFaults.SnapshotsDiffer) : Is.Null);
-        Assert.That(Officer.Approve("second", acceptsDifference: true).Study.Approval!.Warnings,
+        Assert.That(Officer.Decisions.Approve("second", acceptsDifference: true).Study.Approval!.Warnings,
             isFew ? Is.Not.Empty : Is.Empty);
     }
 
@@ -317,7 +321,7 @@ public sealed class DataOfficerTests : IDisposable
     public void The_page_warns_of_an_earlier_study_with_other_hospitals([Values] bool isApproved)
     {
         if (isApproved)
-            Officer.Approve("trial");
+            Officer.Decisions.Approve("trial");
         Receive("second", plan => plan with { Hospitals = plan.Hospitals.Add(new("rome")) });
 
         Assert.That(Officer.Review("second").ListWarnings().Single(), Does.Contain("reveal the totals of rome"));
@@ -326,13 +330,13 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void A_renewal_and_a_withdrawal_delete_the_snapshot_and_the_record_of_releases_says_so()
     {
-        var first = Officer.Approve("trial").Study.Approval!.Snapshot;
+        var first = Officer.Decisions.Approve("trial").Study.Approval!.Snapshot;
         WritePatients(200);
 
-        var second = Officer.Renew("trial").Study.Approval!.Snapshot;
+        var second = Officer.Decisions.Renew("trial").Study.Approval!.Snapshot;
         Assert.That(Snapshots.Select(Path.GetFileNameWithoutExtension), Is.EqualTo([$"{second}"]));
 
-        Assert.That(Officer.Refuse("trial", "The vote has expired."), Is.EqualTo(Verdict.Withdrawn));
+        Assert.That(Officer.Decisions.Refuse("trial", "The vote has expired."), Is.EqualTo(Verdict.Withdrawn));
         Assert.That(Snapshots, Is.Empty);
         Assert.That(Fedactors.RunHere("releases", "list", "--config", In("node.conf"), "--json").Output,
             Does.Contain($"{first}").And.Contain($"{second}").And.Contain("Dr. Ode"));
@@ -341,17 +345,17 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void A_study_ends_at_once_but_its_snapshot_stays_until_the_hub_confirms_the_date()
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         HearHub(Now);
 
         _clock.Advance(TimeSpan.FromDays(365));
-        Officer.DeleteUnusedSnapshots();
+        Officer.Retention.DeleteUnusedSnapshots();
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(StudyFaults.StudyEnded));
+        Assert.That(FindRefusal(() => Officer.Decisions.Approve("trial")), Is.EqualTo(StudyFaults.StudyEnded));
         Assert.That(Officer.Review("trial").ListWarnings().Single(), Does.Contain("study close trial"));
         Assert.That(Snapshots, Has.Length.EqualTo(1));
         HearHub(Now);
-        Officer.DeleteUnusedSnapshots();
+        Officer.Retention.DeleteUnusedSnapshots();
         Assert.That(Snapshots, Is.Empty);
     }
 
@@ -360,7 +364,7 @@ public sealed class DataOfficerTests : IDisposable
     public void After_30_days_of_running_time_in_several_starts_only_a_wrong_clock_keeps_the_snapshot(
         bool isWrong, int kept)
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         _clock.Advance(TimeSpan.FromDays(365));
         if (isWrong)
             HearHub(Now.AddDays(-365));
@@ -383,12 +387,12 @@ public sealed class DataOfficerTests : IDisposable
     public void The_officer_deletes_an_ended_snapshot_only_with_a_date_that_nobody_doubts(
         int days, string today, bool hubDiffers, string? refusal)
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         _clock.Advance(TimeSpan.FromDays(days));
         if (hubDiffers)
             HearHub(Now.AddDays(-40));
 
-        Assert.That(FindRefusal(() => Officer.Close("trial", DataOfficer.ReadDate(today)))?.Code(),
+        Assert.That(FindRefusal(() => Officer.Retention.Close("trial", SnapshotRetention.ReadDate(today)))?.Code(),
             Is.EqualTo(refusal));
         Assert.That(Snapshots, Has.Length.EqualTo(refusal is null ? 0 : 1));
     }
@@ -397,7 +401,7 @@ public sealed class DataOfficerTests : IDisposable
     public void The_page_and_the_list_say_that_a_snapshot_is_missing()
     {
         Receive("long", plan => plan with { Ends = DateOnly.MaxValue });
-        Officer.Approve("long");
+        Officer.Decisions.Approve("long");
 
         File.Delete(Snapshots.Single());
 
@@ -409,8 +413,8 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void A_missing_or_damaged_decision_is_never_skipped([Values] bool isMissing)
     {
-        Officer.Approve("trial");
-        Officer.Refuse("trial", "The vote has expired.");
+        Officer.Decisions.Approve("trial");
+        Officer.Decisions.Refuse("trial", "The vote has expired.");
         var book = In("state/studies/book.jsonl");
         var lines = File.ReadAllLines(book);
 
@@ -418,13 +422,14 @@ public sealed class DataOfficerTests : IDisposable
         File.WriteAllLines(book, isMissing ? lines[..^1] : [.. lines[..^1], "{"]);
 
         Assert.That(new StudyBookFile(Node.Data).Read().Damage?.Number, Is.EqualTo(HospitalFaults.StudyBookUnusable));
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(HospitalFaults.StudyBookUnusable));
+        Assert.That(FindRefusal(() => Officer.Decisions.Approve("trial")),
+            Is.EqualTo(HospitalFaults.StudyBookUnusable));
     }
 
     [Test]
     public void A_book_that_was_cut_stays_damaged_for_its_reader_until_it_is_restored()
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         var path = In("state/studies/book.jsonl");
         var lines = File.ReadAllLines(path);
         var book = new StudyBookFile(Node.Data);
@@ -475,13 +480,14 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(page, Does.Match("^Study trained, version 1: refused Access level: trusted These people and .* "
             + "TRAINING WITHOUT NOISE This model can contain your patients' rows.* Warnings FA-8132"));
         Assert.That(page, Does.Not.Contain("study approve"));
-        Assert.That(() => Officer.Approve("trained"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-8132"));
+        Assert.That(() => Officer.Decisions.Approve("trained"),
+            Throws.TypeOf<FaultException>().With.Message.Contain("FA-8132"));
     }
 
     [Test]
     public void The_page_of_a_job_shows_the_planned_job_that_an_amendment_gives_the_same_name()
     {
-        Officer.Approve("trial");
+        Officer.Decisions.Approve("trial");
         var changed = Compile("trial", "job", "analysis = describe, where = \"x >= 8\"");
         Receive("trial", plan => plan with { Version = 2, Reason = "Other.", Jobs = [changed] });
         var review = Officer.Review("trial");
@@ -523,10 +529,10 @@ public sealed class DataOfficerTests : IDisposable
         var later = AnalysisCatalog.BuiltIn.With(new CountsAbove());
         var file = JobFile.Of(CountsAbove.WriteJob("new"), "job.conf", [], later);
         Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Job] });
-        Officer.Approve("second");
+        Officer.Decisions.Approve("second");
         var upgraded = new DataOfficer(Node with { Analyses = later }, "Dr. Ode", _clock);
 
-        var review = upgraded.Renew("second");
+        var review = upgraded.Decisions.Renew("second");
 
         Assert.That(review.Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
         var job = MadeUpStudy.Wrap(review.Plan.Jobs[0], review.Asked.Hash, "rita") with { Signature = Unchecked };
@@ -570,7 +576,7 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     private StudyReview ApproveVersion(string name, int version) =>
-        new DataOfficer(Node, "Dr. Ode", _clock) { SeenVersion = version }.Approve(name);
+        new DataOfficer(Node, "Dr. Ode", _clock) { SeenVersion = version }.Decisions.Approve(name);
 
     // The node checks the signature before it writes this event.
     private void Receive(string name, Func<StudyPlan, StudyPlan>? change = null)
@@ -597,7 +603,7 @@ public sealed class DataOfficerTests : IDisposable
         watch.Save();
         _clock.Advance(TimeSpan.FromDays(days));
         watch.Save();
-        Officer.DeleteUnusedSnapshots();
+        Officer.Retention.DeleteUnusedSnapshots();
     }
 
     // The first patients are the changed ones.

@@ -174,7 +174,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     private void ApproveEverywhere()
     {
         foreach (var officer in _officers.Values)
-            officer.Approve("trial");
+            officer.Decisions.Approve("trial");
     }
 
     private async Task<ScheduledJob> RunAsync(string name)

@@ -137,9 +137,9 @@ public sealed class NewKeyTests : StudyFixture
         Federation.Study.Approve(Federation.WriteHospital("paris"));
         ReplaceKey(Person, "second");
         if (isWithdrawn)
-            Officer("paris").Refuse("study", "A test.");
+            Officer("paris").Decisions.Refuse("study", "A test.");
         else
-            Assert.That(Officer("paris").Renew("study").Verdict, Is.EqualTo(Verdict.Pending));
+            Assert.That(Officer("paris").Decisions.Renew("study").Verdict, Is.EqualTo(Verdict.Pending));
         var page = Officer("paris").Review("study");
 
         ReplaceKey(Person, "third");
@@ -147,11 +147,13 @@ public sealed class NewKeyTests : StudyFixture
         var node = HospitalNode.Read(NodeOf("paris"));
         var console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = page.Stamp() };
         var shell = new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = page.NewKeysCode };
-        Assert.That(() => console.Approve("study"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-8114"));
-        Assert.That(() => shell.Approve("study"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-8121"));
+        Assert.That(() => console.Decisions.Approve("study"),
+            Throws.TypeOf<FaultException>().With.Message.Contain("FA-8114"));
+        Assert.That(() => shell.Decisions.Approve("study"),
+            Throws.TypeOf<FaultException>().With.Message.Contain("FA-8121"));
         var seen = Officer("paris").Review("study").Stamp();
         console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = seen };
-        Assert.That(console.Approve("study", acceptsDifference: true).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(console.Decisions.Approve("study", acceptsDifference: true).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [Test]

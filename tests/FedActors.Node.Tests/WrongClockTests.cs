@@ -94,7 +94,7 @@ public sealed class WrongClockTests : IAsyncDisposable
         var keys = MemberKey.List(study.Plan, berlin.Roster);
         var received = new StudyEvent.StudyReceived(earlier.GetUtcNow(), study, new("berlin")) { Keys = keys };
         new StudyBookFile(plan.Data).Write(_ => received);
-        new DataOfficer(plan.AsHospital(), "officer", earlier).Approve(study.Plan.Name);
+        new DataOfficer(plan.AsHospital(), "officer", earlier).Decisions.Approve(study.Plan.Name);
         return plan;
     }
 }

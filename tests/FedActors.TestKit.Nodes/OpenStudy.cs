@@ -101,7 +101,7 @@ public sealed class OpenStudy(
     {
         var node = HospitalNode.Read(nodeFile);
         var keys = new DataOfficer(node, "officer", TimeProvider.System).Glance(name).NewKeysCode;
-        new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = keys }.Approve(
+        new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = keys }.Decisions.Approve(
             name, acceptsDifference: true);
     }
 

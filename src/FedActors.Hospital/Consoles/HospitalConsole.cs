@@ -62,25 +62,25 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         // Nothing may keep an officer from a withdrawal, not even a node file with a fault.
         study.MapPost("/refuse", (Visit visit, string study) =>
         {
-            UseFirstFile(visit).Refuse(study, visit.ReadReason());
+            UseFirstFile(visit).Decisions.Refuse(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
         study.MapPost("/refuse-amendment", (Visit visit, string study) =>
         {
-            UseFirstFile(visit).RefuseAmendment(study, visit.ReadReason());
+            UseFirstFile(visit).Decisions.RefuseAmendment(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
         study.MapPost("/findings/check", CheckFinding);
         study.MapPost("/findings/reopen", ReopenFinding);
         study.MapPost("/jobs/{job}/release", (Visit visit, string study, string job) =>
         {
-            UsePage(visit).Release(study, job);
+            UsePage(visit).Decisions.Release(study, job);
             return visit.GoTo($"studies/{study}");
         });
         study.MapPost("/jobs/{job}/approve", ApproveJob);
         study.MapPost("/jobs/{job}/refuse", (Visit visit, string study, string job) =>
         {
-            UseFirstFile(visit).DecideJob(study, job, isApproved: false, visit.ReadReason());
+            UseFirstFile(visit).Decisions.DecideJob(study, job, isApproved: false, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
     }
@@ -107,37 +107,37 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
 
     private IResult Approve(Visit visit, string study)
     {
-        UsePage(visit).Approve(study, AcceptsDifference(visit));
+        UsePage(visit).Decisions.Approve(study, AcceptsDifference(visit));
         return visit.GoTo($"studies/{study}");
     }
 
     private IResult Renew(Visit visit, string study)
     {
-        UsePage(visit).Renew(study, AcceptsDifference(visit));
+        UsePage(visit).Decisions.Renew(study, AcceptsDifference(visit));
         return visit.GoTo($"studies/{study}");
     }
 
     private IResult Close(Visit visit, string study)
     {
-        UseFirstFile(visit).Close(study, DataOfficer.ReadDate(visit.Read("today")));
+        UseFirstFile(visit).Retention.Close(study, SnapshotRetention.ReadDate(visit.Read("today")));
         return visit.GoTo($"studies/{study}");
     }
 
     private IResult ApproveJob(Visit visit, string study, string job)
     {
-        UsePage(visit).DecideJob(study, job, isApproved: true, reason: "");
+        UsePage(visit).Decisions.DecideJob(study, job, isApproved: true, reason: "");
         return visit.GoTo($"studies/{study}");
     }
 
     private IResult CheckFinding(Visit visit, string study)
     {
-        UsePage(visit).CheckFinding(study, visit.Read("column"), visit.ReadReason());
+        UsePage(visit).Findings.Check(study, visit.Read("column"), visit.ReadReason());
         return visit.GoTo($"studies/{study}");
     }
 
     private IResult ReopenFinding(Visit visit, string study)
     {
-        UseFirstFile(visit).ReopenFinding(study, visit.Read("column"));
+        UseFirstFile(visit).Findings.Reopen(study, visit.Read("column"));
         return visit.GoTo($"studies/{study}");
     }
 

@@ -95,7 +95,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (study.WasApproved)
             yield return new(
                 "The study's budget", $"Its jobs so far cost epsilon {ResultText.Bound(spent)}, of {budget}.");
-        if (TryReadPolicy(review) is { } policy && review.ReadSpent() is { } total)
+        if (review.Policy is { } policy && review.ReadSpent() is { } total)
             yield return new(
                 "Your policy", $"It allows {policy.Lifetime} for all studies together. Spent so far: {total}.");
     }
@@ -115,7 +115,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     private static AccessWords DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] more)
     {
         var plan = version.Plan;
-        var policy = TryReadPolicy(review);
+        var policy = review.Policy;
         // A hospital that adds all of the noise itself relies on no other one.
         var sharesNoise = policy?.Modes.Any(mode => mode != PrivacyMode.PatientLocal) != false;
         var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
@@ -227,21 +227,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     private static IEnumerable<string> DescribePolicy(StudyReview review)
     {
-        if (TryReadPolicy(review) is { ReviewsResults: true })
+        if (review.Policy is { ReviewsResults: true })
             yield return "By your policy, you see each result before the researchers do. The other hospitals' nodes "
                 + "see it earlier.";
-    }
-
-    private static HospitalPolicy? TryReadPolicy(StudyReview review)
-    {
-        try
-        {
-            return review.Node.ReadPolicy();
-        }
-        catch (FaultException)
-        {
-            return null;                                                        // the page's warnings say why
-        }
     }
 
     private static IEnumerable<StudyEvent> ListDecisions(StudyEntry study) =>

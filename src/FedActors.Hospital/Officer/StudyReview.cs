@@ -39,8 +39,9 @@ public sealed record StudyReview(
     /// <summary>Null if the members file cannot be read.</summary>
     public Roster? Roster { get; init; }
 
-    /// <inheritdoc cref="SiteFacts.NominalPatients"/>
-    public long NominalPatients { get; init; } = SiteFacts.NoPolicy;
+    /// <summary>The hospital's policy. Null if it has none, or if the file has a fault, which the warnings name.
+    /// </summary>
+    internal HospitalPolicy? Policy { get; init; }
 
     /// <summary>The limits of the policy, or else of the node file. Null if the policy file has a fault.</summary>
     public UpdateLimits? Limits { get; init; }
@@ -75,7 +76,11 @@ public sealed record StudyReview(
 
     /// <summary>Whether the jobs with noise wait for an approval, because the policy declares fewer patients now.
     /// </summary>
-    public bool NeedsCount => HasApproval && Study.NeedsCount(NominalPatients);
+    public bool NeedsCount => HasApproval && Study.NeedsCount(Policy?.NominalPatients ?? SiteFacts.NoPolicy);
+
+    /// <summary>Whether an approval would take a snapshot: the first one, or one with an amendment's new columns.
+    /// </summary>
+    internal bool NeedsSnapshot => !HasApproval || !Asked.Plan.Columns.All(Plan.Covers);
 
     /// <summary>The incidents that this study's jobs have caused, oldest first.</summary>
     public IEnumerable<Incident> Incidents => Book.Incidents.All.Where(incident => incident.Study == Plan.Name);

@@ -52,7 +52,7 @@ internal sealed class SnapshotSweep(
         try
         {
             hospital.ClockWatch.Save();
-            _node.DeleteUnusedSnapshots();
+            _node.Retention.DeleteUnusedSnapshots();
             foreach (var review in _node.ListStudies())
             {
                 if (review.ExplainKeptSnapshot() is { } reason && _warnedOf.Add(review.Plan.Name))

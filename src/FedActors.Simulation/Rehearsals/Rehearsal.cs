@@ -300,7 +300,7 @@ public sealed class Rehearsal : IAsyncDisposable
     {
         var officer = new DataOfficer(HospitalNode.Read(LocateNodeFile(site)), "rehearsal", _progress.Clock);
         await WaitForAsync(() => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancel);
-        await Task.Run(() => officer.Approve(_study.Name), cancel);
+        await Task.Run(() => officer.Decisions.Approve(_study.Name), cancel);
     }
 
     private void Launch(NodeLaunch launch, CancellationToken cancel)

@@ -173,7 +173,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
             var officer = new DataOfficer(ReadNode(hospital), "officer", TimeProvider.System);
             if (officer.Glance(federation.Study.Name).Waiting.Any(waiting => waiting.Name == job))
             {
-                officer.DecideJob(federation.Study.Name, job.Split('.')[1], isApproved: true, reason: "");
+                officer.Decisions.DecideJob(federation.Study.Name, job.Split('.')[1], isApproved: true, reason: "");
                 _approvals.Enqueue(new Approval(hospital, job));
             }
         }

@@ -61,8 +61,8 @@ public sealed class EventDrivenTests : IAsyncDisposable
 
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            FindOfficer(hospital).DecideJob(OpenStudy.Usual, "continued", isApproved: true, reason: "");
-            FindOfficer(hospital).DecideJob(OpenStudy.Usual, "trained", isApproved: true, reason: "");
+            FindOfficer(hospital).Decisions.DecideJob(OpenStudy.Usual, "continued", isApproved: true, reason: "");
+            FindOfficer(hospital).Decisions.DecideJob(OpenStudy.Usual, "trained", isApproved: true, reason: "");
         }
 
         await RequireDoneAsync("trained", "continued");
@@ -76,7 +76,7 @@ public sealed class EventDrivenTests : IAsyncDisposable
         await SubmitAsync("reviewed", "analysis = describe, patients = 0");
         await held;
 
-        FindOfficer("paris").Release(OpenStudy.Usual, "reviewed");
+        FindOfficer("paris").Decisions.Release(OpenStudy.Usual, "reviewed");
 
         await RequireDoneAsync("reviewed");
         _federation.WritePolicy("paris", "minimum-count = 1", hasLedger: false);
