@@ -119,7 +119,7 @@ public sealed class ReferencedFiles
         if (root is null)
             return [name];
         var subfolder = Path.Combine(root, name);
-        // No patient's name may stand for the whole data folder.
+        // A name such as "." must not select the whole data folder.
         if (Path.GetRelativePath(root, subfolder) == ".")
             return [name];
         // Symbolic links could lead out of the folder.
