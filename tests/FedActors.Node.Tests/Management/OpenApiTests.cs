@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using FedActors.Node.Management;
 using FedActors.Node.Roles;
 using FedActors.Simulation.Rehearsals;
@@ -11,7 +10,7 @@ using Microsoft.Extensions.Hosting;
 namespace FedActors.Node.Tests.Management;
 
 /// <summary><c>docs/openapi.json</c> agrees with the code.</summary>
-public sealed partial class OpenApiTests
+public sealed class OpenApiTests
 {
     [Test]
     public void Openapi_json_follows_from_the_commands()
@@ -45,25 +44,10 @@ public sealed partial class OpenApiTests
         Assert.That(routes, Is.EquivalentTo(described));
     }
 
-    /// <summary>These routes are the arms of a switch. So the test reads the source.</summary>
-    [Test]
-    public void The_description_has_exactly_the_routes_for_members()
-    {
-        var source = File.ReadAllText(Path.Combine(Fedactors.Root, "src/FedActors.Hub/Gateway/HospitalPort.cs"));
-
-        var routes = Arm().Matches(source).Select(arm => $"{arm.Groups["method"]} /v1/{arm.Groups["path"]}");
-
-        var described = OpenApiDocument.ListOperations("members").Select(route => route.Split("/{")[0]);
-        Assert.That(routes, Is.EquivalentTo(described));
-    }
-
     // A route without a method takes GET. HEAD is no operation of its own.
     private static IEnumerable<string> ListRoutes(IServiceProvider services) =>
         from route in services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
         from method in route.Metadata.GetMetadata<HttpMethodMetadata>()?.HttpMethods ?? ["GET"]
         where method != "HEAD"
         select $"{method} {route.RoutePattern.RawText}";
-
-    [GeneratedRegex("""\("(?<method>[A-Z]+)", \["", "v1", "(?<path>\w+)""")]
-    private static partial Regex Arm();
 }

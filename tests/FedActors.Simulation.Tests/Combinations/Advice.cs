@@ -1,7 +1,7 @@
 namespace FedActors.Simulation.Tests.Combinations;
 
 /// <summary>A job for <see cref="PlantedClinics"/> that gets some advice, and the same job after it.</summary>
-/// <param name="Text">A part of the message, as it stands in the source.</param>
+/// <param name="Text">A part of the message.</param>
 public sealed record Advice(string Text, string Job, string Followed, Planted Planted = Planted.Nothing)
 {
     private const string Noise = "privacy { mode = patient-distributed, epsilon = 8 }";

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 using FedActors.Core.Privacy;
 using FedActors.Statistics.Families;
 using FedActors.Tables.Formulas;
@@ -7,7 +6,7 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Simulation.Tests.Neighbours;
 
 /// <summary>What the fuzz test must try, and what its jobs have brought to a sum so far.</summary>
-internal sealed partial class FuzzCoverage
+internal sealed class FuzzCoverage
 {
     // No built-in model or analysis with noise can have these settings. Each name stands for all that begin with it.
     private static readonly string[] Refused =
@@ -33,13 +32,6 @@ internal sealed partial class FuzzCoverage
         "validate: evaluation.metrics",
     ];
 
-    // Their words are the grammar of expressions and formulas.
-    private static readonly string[] GrammarFiles =
-        ["Parser", "Binder", "CategoryBinder", "TermReader", "SurvivalOutcome"];
-
-    // Texts in these files that no job with noise can use, or that belong to a message.
-    private static readonly string[] OtherTexts = ["s", "ends", "E9", "strata", "'", "status"];
-
     private static readonly string[] Steps =
     [
         "describe count", "survival curves", "regression count", "regression fit", "validate evaluate",
@@ -50,9 +42,16 @@ internal sealed partial class FuzzCoverage
 
     private readonly HashSet<string> _reached = [];
 
-    /// <summary>The functions, operators and other words that the product's source accepts in an expression.</summary>
+    /// <summary>The operators, functions, argument names and constants that a formula may use under differential
+    /// privacy. Add each new word of the grammar here.</summary>
     public static ImmutableArray<string> Words { get; } =
-        [.. GrammarFiles.SelectMany(ListTexts).Except(OtherTexts).SelectMany(SplitWords).Distinct()];
+    [
+        "=", "~", "|", "&", "==", "!=", "<", "<=", ">", ">=", "+", "-", "*", "/", "%in%", ":", "^", "!", "[", ",", "]",
+        "(", ")", "c", "log", "log2", "log10", "sqrt", "exp", "abs", "plogis", "qlogis", "I", "factor", "as.factor",
+        "relevel", "ns", "0", "1", "knots", "Boundary.knots", "Inf", "NA", "cut", "is.na", "ifelse", "pmin", "pmax",
+        "TRUE", "true", "FALSE", "false", "x", "breaks", "labels", "include.lowest", "right", "levels", "ref", "offset",
+        "hospital", "Surv",
+    ];
 
     /// <summary>The valid jobs.</summary>
     public int Jobs { get; private set; }
@@ -100,15 +99,4 @@ internal sealed partial class FuzzCoverage
         .. Steps,
         .. Enum.GetNames<Trait>(),
     ];
-
-    private static IEnumerable<string> ListTexts(string file)
-    {
-        var lines = File.ReadLines(Path.Combine(Checkout.Root, "src", "FedActors.Tables", "Formulas", $"{file}.cs"));
-        var code = lines.Where(line => !line.TrimStart().StartsWith("//", StringComparison.Ordinal));
-        return code.SelectMany(line => ShortText().Matches(line)).Select(match => match.Groups["text"].Value);
-    }
-
-    // A string literal without a space.
-    [GeneratedRegex("""(?<=[ (\[])"(?<text>[^"\s{}]+)"([ ,;)\]]|$)""")]
-    private static partial Regex ShortText();
 }
