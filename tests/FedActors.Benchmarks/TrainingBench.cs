@@ -61,7 +61,7 @@ public static class TrainingBench
                 Classes = 10,
             };
         var plan = job.Bind();
-        var model = (IPerPatientModel)ModelCatalog.Create(plan.Model);
+        var model = ModelCatalog.Create(plan.Model);
         var patients = MadeUp(plan.Model.Features, rows, plan.Model);
         var sums = new NoisySum(plan.Noise!, hospitals: 1, SecureRandomSource.Instance);
         var (start, update, scratch) =

@@ -41,7 +41,7 @@ public sealed class PrivateFederationTests
             await Run(plan, sites, policy: p => p with { PerJob = new(1e6, 1e-5), Lifetime = new(1e6, 1e-4) });
         Assert.That(records.Select(record => record.Included.Length), Is.All.EqualTo(5));
 
-        var logistic = (IPerPatientModel)ModelCatalog.Create(plan.Bind().Model);
+        var logistic = ModelCatalog.Create(plan.Bind().Model);
         var (expected, sum) = (new double[5], new double[5]);
         for (var round = 0; round < 3; round++)
         {

@@ -13,18 +13,18 @@ namespace FedActors.TestKit;
 public static class Releases
 {
     public static void Local(
-        TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients, long nominal,
+        TrainingJob job, NoisyGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
         IRandomSource random, double[] update) => OnGrid(job, grid, random)
         .TrainAsync((weights, _) => new(Split(model, weights, patients)), nominal, parameters, update, default)
         .AsTask().Wait();
 
     public static void Release(
-        TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients,
+        TrainingJob job, NoisyGrid grid, IModel model, double[] parameters, PatientTable patients,
         IRandomSource random, long[] released) => SumOnGrid(job, grid, random)
         .ReleaseAsync(Split(model, parameters, patients), released, CancellationToken.None).AsTask().Wait();
 
     public static void Release(
-        TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients,
+        TrainingJob job, NoisyGrid grid, IModel model, double[] parameters, PatientTable patients,
         NoiseStream noise, long[] released)
     {
         var sums = SumOnGrid(job, grid, SecureRandomSource.Instance);
@@ -40,7 +40,7 @@ public static class Releases
         new(job.Noise!, hospitals: 3, random) { Grid = grid };
 
     /// <summary>The sum of each patient's gradients, one patient at a time.</summary>
-    public static IPatientVectors Split(IPerPatientModel model, ReadOnlyMemory<double> weights, PatientTable table) =>
+    public static IPatientVectors Split(IModel model, ReadOnlyMemory<double> weights, PatientTable table) =>
         new PatientVectors(table.Units, (patient, gradient) =>
         {
             var (first, count) = table.RowsOf(patient);

@@ -45,10 +45,8 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
     /// <summary>Checks a study, and remembers its versions.</summary>
     /// <param name="seen">What the memory held before the request. Another program may have seen more since.</param>
     /// <inheritdoc cref="Check" path="/exception"/>
-    public CheckedStudy CheckStudy(string name, HubReply reply, SeenStudy? seen)
+    public CheckedStudy CheckStudy(string name, StudyDetails details, SeenStudy? seen)
     {
-        if (reply is not StudyDetails details)
-            throw HubsWord.RefuseKind();
         var study = CheckedStudy.Check(details, name, members, memory.ListJobs(name), seen);
         if (seen is not null)
             study.RequireVersions(seen, place => memory.LocateVersion(name, place));

@@ -127,10 +127,7 @@ internal sealed class StudyMemory(string folder, Action<string> warn)
         try
         {
             PrivateFile.MakeFolder(Path.GetDirectoryName(file)!);
-            var own = $"{file}.{Guid.NewGuid():N}";
-            var bytes = JsonSerializer.SerializeToUtf8Bytes(fact, StudyJson.Options);
-            PrivateFile.WriteAllBytes(own, bytes, isFlushed: true);
-            File.Move(own, file, overwrite: true);
+            PrivateFile.ReplaceShared(file, JsonSerializer.SerializeToUtf8Bytes(fact, StudyJson.Options));
             _unstored.TryRemove(file, out _);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -7,7 +7,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Models;
 
 /// <summary>The base of all models. It checks the arguments, so that a model only has to compute one row.</summary>
-public abstract class CheckedModel : IPerPatientModel
+public abstract class CheckedModel : IModel
 {
     private const int MostClasses = 1_000;
     private const int MaxOnStack = 1_000;

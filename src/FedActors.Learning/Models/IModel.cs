@@ -5,7 +5,7 @@ namespace FedActors.Learning.Models;
 
 /// <summary>
 /// A model whose parameters are one flat vector. An instance holds no parameters and no patients, so any number of
-/// hospitals and threads can share it.
+/// hospitals and threads can share it. Its loss is a sum over patients, so DP-SGD can clip each patient's gradient.
 /// </summary>
 public interface IModel
 {
@@ -45,14 +45,7 @@ public interface IModel
     /// <param name="inputs">The graph's name for the prepared inputs, [patients, features].</param>
     /// <returns>The graph's name for the predictions, [patients, outputs].</returns>
     string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs);
-}
 
-/// <summary>
-/// A model whose loss is a sum over patients. So the contribution of one patient to a gradient can be clipped, which
-/// differential privacy needs.
-/// </summary>
-public interface IPerPatientModel : IModel
-{
     /// <summary>The working memory for one row, in numbers.</summary>
     int ScratchLength { get; }
 

@@ -9,13 +9,13 @@ namespace FedActors.Learning.Models;
 /// <summary>A built-in model with fixed weights, for the rows of a private query.</summary>
 public sealed class RowModel : IRowPredictor
 {
-    private readonly IPerPatientModel _model;
+    private readonly IModel _model;
     private readonly ImmutableArray<double> _weights;
 
     /// <param name="weights">As long as the model's layout says.</param>
     public RowModel(ModelPlan model, ReadOnlySpan<double> weights)
     {
-        _model = (IPerPatientModel)ModelCatalog.Create(model);
+        _model = ModelCatalog.Create(model);
         var copy = weights.ToArray();
         Subnormals.Flush(copy);
         _weights = ImmutableCollectionsMarshal.AsImmutableArray(copy);
@@ -30,7 +30,7 @@ public sealed class RowModel : IRowPredictor
         return prediction;
     }
 
-    /// <inheritdoc cref="IPerPatientModel.AddGradient"/>
+    /// <inheritdoc cref="IModel.AddGradient"/>
     public double AddGradient(PatientRow row, Span<double> gradient, Span<double> scratch) =>
         _model.AddGradient(_weights.AsSpan(), row, gradient, scratch);
 }

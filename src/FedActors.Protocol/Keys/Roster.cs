@@ -40,6 +40,10 @@ public sealed class Roster
     /// <summary>Null if no person of this name is a member now.</summary>
     public Person? FindPerson(string name) => People.FirstOrDefault(person => person.Name == name);
 
+    /// <summary>Null if no researcher of this name is a member now.</summary>
+    public SitePublicKey? FindResearcherKey(string name) =>
+        FindPerson(name) is { Role: Role.Researcher } researcher ? researcher.Key : null;
+
     public bool Contains(HospitalId hospital) => _keys.ContainsKey(hospital);
 
     /// <summary>The hospital's key, or null if the hospital is not in the roster.</summary>

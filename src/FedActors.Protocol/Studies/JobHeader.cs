@@ -21,5 +21,5 @@ public sealed record JobHeader(
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
     public bool IsGenuine(Roster roster) =>
-        roster.FindPerson(Author) is { Role: Role.Researcher } author && author.Key.Verifies(ComputeHash(), Signature);
+        roster.FindResearcherKey(Author)?.Verifies(ComputeHash(), Signature) == true;
 }

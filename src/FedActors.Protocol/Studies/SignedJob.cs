@@ -50,6 +50,5 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     public int CountSigners(StudyPlan study) => (NeedsAll ? Quorum.NeedingAll(study.Hospitals) : Quorum).CountSigners();
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
-    public bool IsGenuine(Roster roster) =>
-        roster.FindPerson(Author) is { Role: Role.Researcher } author && author.Key.Verifies(Hash, Signature);
+    public bool IsGenuine(Roster roster) => roster.FindResearcherKey(Author)?.Verifies(Hash, Signature) == true;
 }

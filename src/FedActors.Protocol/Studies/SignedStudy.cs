@@ -24,7 +24,7 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
 
     /// <summary>Whether a researcher of this roster has signed exactly this study.</summary>
     public bool IsGenuine(Roster roster) => Federation == roster.Federation
-        && roster.FindPerson(Author) is { Role: Role.Researcher } author && author.Key.Verifies(Hash, Signature);
+        && roster.FindResearcherKey(Author)?.Verifies(Hash, Signature) == true;
 
     private Digest ComputeHash()
     {

@@ -165,13 +165,7 @@ public sealed class IdentityFolder(string path)
     internal MembersFile Verify(byte[] bytes, string where) =>
         MembersFile.Open(bytes, Digest.Parse(ReadOwner().Fingerprint), where);
 
-    // Several processes may share the folder, so each writes its own temporary file.
-    internal void Store(MembersFile file)
-    {
-        var own = $"{MembersPath}.{Guid.NewGuid():N}";
-        PrivateFile.WriteAllBytes(own, file.Bytes, isFlushed: true);
-        File.Move(own, MembersPath, overwrite: true);
-    }
+    internal void Store(MembersFile file) => PrivateFile.ReplaceShared(MembersPath, file.Bytes);
 
     private void RequirePerson(IdentityOwner owner)
     {

@@ -81,6 +81,16 @@ public static class PrivateFile
         }
     }
 
+    /// <summary>Atomically replaces a file that several processes may write. Each uses its own temporary file.
+    /// </summary>
+    /// <inheritdoc cref="WriteAllBytes" path="/exception"/>
+    public static void ReplaceShared(string path, ReadOnlySpan<byte> bytes)
+    {
+        var temporary = $"{path}.{Guid.NewGuid():N}";
+        WriteAllBytes(temporary, bytes, isFlushed: true);
+        File.Move(temporary, path, overwrite: true);
+    }
+
     /// <inheritdoc cref="WriteAllBytes"/>
     public static void WriteAllText(string path, string text) =>
         WriteAllBytes(path, Encoding.UTF8.GetBytes(text), isFlushed: false);

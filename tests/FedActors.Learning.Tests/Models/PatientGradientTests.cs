@@ -14,13 +14,13 @@ public sealed class PatientGradientTests
 
     private static readonly int[] PatientOfRow = [.. Enumerable.Range(0, Rows).Select(row => row / RowsEach)];
 
-    private readonly IPerPatientModel _model;
+    private readonly IModel _model;
     private readonly PatientTable _table;
     private readonly double[] _weights;
 
     public PatientGradientTests(string name)
     {
-        _model = (IPerPatientModel)MadeUpOutcomes.Model(name, Features);
+        _model = MadeUpOutcomes.Model(name, Features);
         _table = MadeUpOutcomes.Patients(_model, Rows, Features, 5, PatientOfRow);
         _weights = MadeUpOutcomes.Parameters(_model, 5);
     }

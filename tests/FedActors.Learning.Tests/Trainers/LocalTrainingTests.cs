@@ -5,6 +5,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Trainers;
@@ -244,6 +245,16 @@ public class LocalTrainingTests
 
         public void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers) =>
             model.Predict(parameters, patients, answers);
+
+        public int ScratchLength => model.ScratchLength;
+
+        public Span<double> PredictRow(
+            ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch) =>
+            model.PredictRow(parameters, inputs, scratch);
+
+        public double AddGradient(
+            ReadOnlySpan<double> parameters, PatientRow row, Span<double> gradient, Span<double> scratch) =>
+            model.AddGradient(parameters, row, gradient, scratch);
     }
 
     private static FedAvg FedAvg(int steps, int? batch, double l2) =>

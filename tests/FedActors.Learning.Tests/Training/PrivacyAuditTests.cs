@@ -111,7 +111,7 @@ public sealed class PrivacyAuditTests
     /// <summary>
     /// Patient k's gradient is unbounded in direction k, so after clipping its length equals the clip.
     /// </summary>
-    private sealed class CanaryModel : IPerPatientModel
+    private sealed class CanaryModel : IModel
     {
         public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) => inputs;
 
