@@ -1,13 +1,15 @@
-//  The enforcement point of differential privacy
-//      For each patient: compute her vector, catch its failure, clip it, and add it. So one patient moves the sum by at
-//      most the clip (its L2 sensitivity). NoisyGrid takes no other sum, and no other code reads or changes this one.
-//  Dropped:  a selected patient without a usable vector adds the clip to one further number, and nothing else.
+//  Per-patient clipping: the enforcement point of differential privacy
+//      For each patient: compute her vector, catch any failure, clip the vector, and add it. So the clipping norm is
+//      the L2 sensitivity of the sum. NoisyGrid accepts no other sum, and no other code reads or changes this one.
+//  Dropped:  the last coordinate counts selected patients without a usable vector. Each adds the clipping norm to
+//            that coordinate, and nothing to the others.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1.
 //  Proof:    ClippedSum.md
 
 namespace FedActors.Core.Privacy;
 
-/// <summary>A sum of clipped vectors that has no noise yet.</summary>
+/// <summary>A sum of per-patient vectors, such as gradients, each clipped to the same L2 norm. It is the input of the
+/// Gaussian mechanism, and is not yet differentially private.</summary>
 public sealed class ClippedSum
 {
     private readonly double[] _values;
@@ -18,19 +20,20 @@ public sealed class ClippedSum
         Bound = bound;
     }
 
-    /// <summary>One patient moves the sum by at most this Euclidean length.</summary>
+    /// <summary>The L2 sensitivity: one patient changes the sum by at most this norm.</summary>
     public double Bound { get; }
 
-    /// <summary>The first failure of a patient's vector; null if there was none. Only the hospital's own log may get
-    /// its type and its place.</summary>
+    /// <summary>The first failure of a patient's vector; null if there was none. Only the hospital's own log may
+    /// record its type and where it was thrown.</summary>
     public Exception? FirstFailure { get; private set; }
 
     internal ReadOnlySpan<double> Values => _values;
 
-    /// <summary>Adds the vectors of some patients. One that fails, or is not finite, is dropped.</summary>
-    /// <param name="drawn">Numbers of patients, strictly ascending; may be empty.</param>
-    /// <param name="length">The numbers in a vector. The sum has one more, for the dropped patients.</param>
-    /// <param name="clip">Above 0 and finite, in the units of the vectors.</param>
+    /// <summary>Clips and adds the vectors of the sampled patients. Drops a vector that fails or is not finite.
+    /// </summary>
+    /// <param name="drawn">The indices of the sampled patients, strictly ascending; may be empty.</param>
+    /// <param name="length">The dimension of a vector. The sum has one more, for the dropped patients.</param>
+    /// <param name="clip">The clipping norm: above 0 and finite, in the units of the vectors.</param>
     /// <exception cref="ArgumentException">A patient would count twice.</exception>
     /// <exception cref="IncidentException">A failure concerns more than one patient.</exception>
     public static async ValueTask<ClippedSum> AddAsync(
@@ -49,7 +52,7 @@ public sealed class ClippedSum
             {
                 await patients.WriteAsync(patient, vector, stop);
             }
-            catch (Exception e) when (IsHerOwn(e))
+            catch (Exception e) when (ConcernsOnePatient(e))
             {
                 sum.FirstFailure ??= e;
                 Array.Fill(vector, double.NaN);
@@ -60,7 +63,7 @@ public sealed class ClippedSum
         return sum;
     }
 
-    // An unused vector gets the weight 0, so that it takes as long as a used one.
+    // An unused vector gets the weight 0, so that timing does not reveal whether a patient was used.
     private void Add(Span<double> vector, PatientStatus status)
     {
         var isUsed = status == PatientStatus.Used;
@@ -73,8 +76,9 @@ public sealed class ClippedSum
         _values[^1] += status == PatientStatus.Dropped ? Bound : 0;
     }
 
-    // Other patients can have used up the memory.
-    private static bool IsHerOwn(Exception failure) => failure is not (IncidentException or OutOfMemoryException);
+    // Running out of memory can depend on other patients.
+    private static bool ConcernsOnePatient(Exception failure) =>
+        failure is not (IncidentException or OutOfMemoryException);
 
     private static void RequireAscending(ReadOnlySpan<int> drawn)
     {

@@ -25,7 +25,7 @@ public sealed record LedgerGrant(
     long Sequence, DateTimeOffset At, string Job, Digest PlanHash, PrivacyTerms Terms, PartsBySet Spent, int Round,
     int Attempt, bool IsClosed)
 {
-    /// <summary>The releases of the dearest set of patients.</summary>
+    /// <summary>The largest number of releases charged to any set of patients.</summary>
     public long Charged => Spent.CountMost(PatientSets.All);
 
     /// <summary>The releases that every patient has left.</summary>
@@ -88,34 +88,44 @@ public interface IStoredLedger : IDisposable
 }
 
 /// <summary>
-/// The ledger of one group of patients. Immutable. The same records always give the same ledger. See PrivacyLedger.md.
+/// Tracks the differential privacy budget of one patient population across all jobs. A job reserves its whole privacy
+/// loss as a <see cref="LedgerGrant"/>, and each release of a noisy sum is charged to that grant. A privacy filter
+/// composes the grants and enforces the limit. The ledger is immutable, and is rebuilt by replaying a hash chain of
+/// records. See PrivacyLedger.md.
 /// </summary>
 public sealed class PrivacyLedger
 {
     /// <summary>The most characters in the name of a scope.</summary>
     public const int LongestScope = SignedLedgerHead.LongestScope;
 
-    private readonly ImmutableDictionary<long, LedgerGrant> _grants;
-    private readonly ImmutableDictionary<(string Job, Digest Plan), long> _newest;
-    private readonly ImmutableList<PrivacyBudget> _reconciled;
-    private readonly PrivacyFilter _spent;
-
-    private PrivacyLedger(
-        Digest origin, string scope, CompositionRule rule, PrivacyBudget limit, LedgerHead head,
-        ImmutableDictionary<long, LedgerGrant> grants, ImmutableDictionary<(string, Digest), long> newest,
-        ImmutableList<PrivacyBudget> reconciled, PrivacyFilter spent, LedgerHead? contradiction, long reconciledAt)
+    private PrivacyLedger(LedgerRecord first, LedgerEvent.Opened opened)
     {
-        Origin = origin;
-        Scope = scope;
-        Rule = rule;
-        Limit = limit;
-        Head = head;
-        _grants = grants;
-        _newest = newest;
-        _reconciled = reconciled;
-        _spent = spent;
-        Contradiction = contradiction;
-        ReconciledAt = reconciledAt;
+        Origin = first.Hash;
+        Scope = opened.Scope;
+        Rule = opened.Rule;
+        Limit = opened.Limit;
+        Head = new LedgerHead(0, first.Hash, Spent: default);
+        ReconciledAt = -1;
+        GrantsBySequence = ImmutableDictionary<long, LedgerGrant>.Empty;
+        LatestGrantOfJob = ImmutableDictionary<(string, Digest), long>.Empty;
+        ReconciledLosses = [];
+        Filter = PrivacyFilter.Start(opened.Rule);
+    }
+
+    // Copies a ledger and moves its head to the next record. A record that changes the privacy loss has a new filter.
+    private PrivacyLedger(PrivacyLedger previous, LedgerRecord record, PrivacyFilter? newFilter = null)
+    {
+        Origin = previous.Origin;
+        Scope = previous.Scope;
+        Rule = previous.Rule;
+        Limit = previous.Limit;
+        Head = new LedgerHead(record.Sequence, record.Hash, newFilter?.Spent ?? previous.Head.Spent);
+        Contradiction = previous.Contradiction;
+        ReconciledAt = previous.ReconciledAt;
+        GrantsBySequence = previous.GrantsBySequence;
+        LatestGrantOfJob = previous.LatestGrantOfJob;
+        ReconciledLosses = previous.ReconciledLosses;
+        Filter = newFilter ?? previous.Filter;
     }
 
     /// <summary>The name of the group of patients.</summary>
@@ -124,38 +134,47 @@ public sealed class PrivacyLedger
     /// <summary>The hash of the first record. It tells this ledger from a new one with the same scope.</summary>
     public Digest Origin { get; }
 
-    /// <summary>The rule that adds up jobs.</summary>
+    /// <summary>The composition rule across jobs.</summary>
     public CompositionRule Rule { get; }
 
     /// <summary>The policy's limit at the last grant, for information. New grants are checked against the policy's
     /// current limit.</summary>
-    public PrivacyBudget Limit { get; }
+    public PrivacyBudget Limit { get; private init; }
 
     /// <summary>The last record and the total spent.</summary>
     public LedgerHead Head { get; }
 
-    /// <summary>The privacy loss of all grants and reconciliations together, for people. The limit is enforced on the
+    /// <summary>The privacy loss of all grants and reconciliations together, for display. The limit is enforced on the
     /// amount in <see cref="Head"/>. With a Renyi order, the two can differ.</summary>
     public PrivacyBudget Spent => SpentUnder(Limit);
 
     /// <summary>As <see cref="Spent"/>, in terms that compare with this limit.</summary>
     public PrivacyBudget SpentUnder(PrivacyBudget limit) =>
-        Rule.RenyiOrder is null ? Head.Spent : Summarise(Rule.ChooseDelta(limit.Delta));
+        Rule.RenyiOrder is null ? Head.Spent : ComputeReportedLoss(Rule.ChooseDelta(limit.Delta));
 
     /// <summary>
     /// A witnessed head that does not match these records. Null if there is none or an operator has reconciled the
     /// ledger.
     /// </summary>
-    public LedgerHead? Contradiction { get; }
+    public LedgerHead? Contradiction { get; private init; }
 
     /// <summary>Sequence number of the last reconciliation, or -1. It already covers all earlier heads.</summary>
-    public long ReconciledAt { get; }
+    public long ReconciledAt { get; private init; }
 
     /// <summary>All grants, oldest first.</summary>
-    public IEnumerable<LedgerGrant> Grants => _grants.Values.OrderBy(grant => grant.Sequence);
+    public IEnumerable<LedgerGrant> Grants => GrantsBySequence.Values.OrderBy(grant => grant.Sequence);
 
     /// <summary>The losses that operators added, oldest first.</summary>
-    public IReadOnlyList<PrivacyBudget> Reconciliations => _reconciled;
+    public IReadOnlyList<PrivacyBudget> Reconciliations => ReconciledLosses;
+
+    private ImmutableDictionary<long, LedgerGrant> GrantsBySequence { get; init; }
+
+    // The values are keys of GrantsBySequence.
+    private ImmutableDictionary<(string Job, Digest Plan), long> LatestGrantOfJob { get; init; }
+
+    private ImmutableList<PrivacyBudget> ReconciledLosses { get; init; }
+
+    private PrivacyFilter Filter { get; }
 
     /// <summary>Creates the first record of a new ledger.</summary>
     /// <param name="scope">The name of the group of patients, 1 to 200 characters.</param>
@@ -171,14 +190,13 @@ public sealed class PrivacyLedger
 
     /// <summary>Creates the ledger from its first record.</summary>
     /// <exception cref="InvalidOperationException">The record is not a first record.</exception>
-    public static PrivacyLedger From(LedgerRecord first) =>
-        first is { Sequence: 0, Event: LedgerEvent.Opened opened } && first.Previous == default
-            ? new PrivacyLedger(
-                first.Hash, opened.Scope, opened.Rule, opened.Limit, new LedgerHead(0, first.Hash, default),
-                grants: ImmutableDictionary<long, LedgerGrant>.Empty,
-                newest: ImmutableDictionary<(string, Digest), long>.Empty,
-                reconciled: [], PrivacyFilter.Start(opened.Rule), contradiction: null, reconciledAt: -1)
-            : throw new InvalidOperationException("The first record of a ledger must be Opened.");
+    public static PrivacyLedger From(LedgerRecord first)
+    {
+        var startsChain = first.Sequence == 0 && first.Previous == default;
+        if (!startsChain || first.Event is not LedgerEvent.Opened opened)
+            throw new InvalidOperationException("The first record of a ledger must be Opened.");
+        return new PrivacyLedger(first, opened);
+    }
 
     /// <summary>
     /// Asks to release the noisy sum of one round. If the round repeats or follows the last charged one, the release
@@ -191,38 +209,35 @@ public sealed class PrivacyLedger
     {
         if (Contradiction is { } witnessed)
             return new LedgerDecision.Denied(new PrivacyRefusal.LedgerRollback(Head, witnessed));
-        var grant = _newest.TryGetValue((request.Job, request.PlanHash), out var newest) ? _grants[newest] : null;
-        if (grant is not null && grant.Terms != request.Terms)
-            return new LedgerDecision.Denied(new PrivacyRefusal.PlanChanged(request.Job));
-        var isAhead = grant is not null && (request.Round, request.Attempt).CompareTo((grant.Round, grant.Attempt)) > 0;
-        var left = grant?.CountLeft(request.Sets);
-        if (grant is { IsClosed: false } && (left > 0 ? request.Round >= grant.Round : isAhead))
-            return left >= request.Releases
-                ? Accept(ListCharges(grant.Sequence))
-                : new LedgerDecision.Denied(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
+        if (FindLatestGrant(request) is { } grant)
+        {
+            if (grant.Terms != request.Terms)
+                return new LedgerDecision.Denied(new PrivacyRefusal.PlanChanged(request.Job));
+            if (ContinuesGrant(request, grant))
+                return ChargeGrant(request, grant, now);
+        }
         if (request.RunsOnce && Grants.Any(earlier => earlier.Job == request.Job && earlier.Counts))
             return new LedgerDecision.Denied(new PrivacyRefusal.JobRepeated(request.Job));
-        if (_spent.Admit(request.Terms, limit) is null)
+        if (Filter.Admit(request.Terms, limit) is null)
             return new LedgerDecision.Denied(
                 new PrivacyRefusal.BudgetExhausted(Scope, SpentUnder(limit), request.Terms.Cost, limit));
         var granted = new LedgerEvent.Granted(now, request.Job, request.PlanHash, request.Terms, limit);
-        return Accept([granted, .. ListCharges(Head.Sequence + 1)]);
-
-        LedgerEvent[] ListCharges(long sequence) => [.. Enumerable.Repeat(
-            new LedgerEvent.Charged(now, sequence, request.Round, request.Attempt, request.Sets), request.Releases)];
+        return Accept([granted, .. ListCharges(request, Head.Sequence + 1, now)]);
     }
 
     /// <summary>Whether the job's last charge was for this attempt.</summary>
     public bool HasCharged(ChargeRequest request) =>
-        _newest.TryGetValue((request.Job, request.PlanHash), out var newest)
-        && (_grants[newest].Round, _grants[newest].Attempt) == (request.Round, request.Attempt);
+        FindLatestGrant(request) is { } grant && grant.Round == request.Round && grant.Attempt == request.Attempt;
 
-    /// <summary>Checks a head that a witness has and that this hospital once signed.</summary>
+    /// <summary>Detects a rollback: checks a head that this hospital once signed and that a witness has kept.</summary>
     /// <param name="own">Hash of this ledger's record with the same number, or null if there is none.</param>
-    public LedgerDecision Witness(LedgerHead witnessed, Digest? own, DateTimeOffset now) =>
-        Contradiction is not null || witnessed.Sequence <= ReconciledAt || own == witnessed.Hash
-            ? Accept()
-            : Accept(new LedgerEvent.Contradicted(now, witnessed));
+    public LedgerDecision Witness(LedgerHead witnessed, Digest? own, DateTimeOffset now)
+    {
+        var isAlreadyHandled = Contradiction is not null || witnessed.Sequence <= ReconciledAt;
+        if (isAlreadyHandled || own == witnessed.Hash)
+            return Accept();
+        return Accept(new LedgerEvent.Contradicted(now, witnessed));
+    }
 
     /// <summary>
     /// Lets an operator charge the cost of lost records. The witnessed head shows how much the lost ledger had spent.
@@ -239,27 +254,22 @@ public sealed class PrivacyLedger
     {
         if (string.IsNullOrWhiteSpace(@operator) || string.IsNullOrWhiteSpace(reason))
             throw new ArgumentException("A reconciliation needs an operator and a reason.");
-        if (!(charge.Epsilon >= 0 && charge.Delta is >= 0 and < 1) || double.IsInfinity(charge.Epsilon))
+        var isValid = double.IsFinite(charge.Epsilon) && charge.Epsilon >= 0 && charge.Delta is >= 0 and < 1;
+        if (!isValid)
             throw new ArgumentException("Epsilon must be finite and at least 0, delta in [0, 1).", nameof(charge));
         // The operator's head has no signature. So it may raise the charge, but never lower it.
         LedgerHead[] heads = [.. new[] { known, Contradiction }.OfType<LedgerHead>()];
-        var missing = heads.Where(head => head.Sequence > ReconciledAt).Aggregate(default(PrivacyBudget),
-            (most, head) => new PrivacyBudget(
-                Math.Max(most.Epsilon, Beyond(head.Spent.Epsilon, shared.Spent.Epsilon)),
-                Math.Max(most.Delta, Beyond(head.Spent.Delta, shared.Spent.Delta))));
-        var newest = heads.Max(head => (long?)head.Sequence);
+        var missing = BoundMissingLoss(heads, shared);
         var charged = new PrivacyBudget(missing.Epsilon + charge.Epsilon, missing.Delta + charge.Delta);
-        // Without a head, any number of records may be missing.
-        var lost = long.MaxValue;
-        if (newest is not null)
-            lost = newest > ReconciledAt ? Math.Max(0, newest.Value - shared.Sequence) : 0;
-        var used = Grants.SelectMany(grant => ListLostCharges(grant, lost, now));
+        var newestSequence = heads.Max(head => (long?)head.Sequence);
+        var lostRecords = CountLostRecords(newestSequence, shared);
+        var lostCharges = Grants.SelectMany(grant => ListLostCharges(grant, lostRecords, now));
         // The reconciliation comes first, because it covers all heads up to its own number.
-        return AcceptAt(
-            Math.Max(Head.Sequence, newest ?? 0) + 1,
-            [new LedgerEvent.Reconciled(now, @operator, reason, charged), .. used]);
+        var sequence = Math.Max(Head.Sequence, newestSequence ?? 0) + 1;
+        return AcceptAt(sequence, [new LedgerEvent.Reconciled(now, @operator, reason, charged), .. lostCharges]);
     }
 
+    /// <summary>Returns the ledger after the next record.</summary>
     /// <exception cref="InvalidOperationException">The record does not match the last one, or its event is not possible
     /// here. </exception>
     public PrivacyLedger Apply(LedgerRecord record)
@@ -267,80 +277,144 @@ public sealed class PrivacyLedger
         if (record.Previous != Head.Hash)
             throw new InvalidOperationException($"Record {record.Sequence} does not follow record {Head.Sequence}.");
         // A reconciliation can skip the numbers of lost records.
-        var isDue = record.Event is LedgerEvent.Reconciled
+        var isInSequence = record.Event is LedgerEvent.Reconciled
             ? record.Sequence > Head.Sequence
             : record.Sequence == Head.Sequence + 1;
-        if (!isDue)
+        if (!isInSequence)
             throw new InvalidOperationException($"Expected record {Head.Sequence + 1}, not {record.Sequence}.");
         return record.Event switch
         {
-            LedgerEvent.Granted e => With(record,
-                grants: _grants.Add(record.Sequence,
-                    new LedgerGrant(record.Sequence, e.At, e.Job, e.PlanHash, e.Terms, default, 0, 0, false)),
-                newest: _newest.SetItem((e.Job, e.PlanHash), record.Sequence),
-                spent: _spent.Add(e.Terms),
-                limit: e.Limit),
-            LedgerEvent.Charged e when _grants.TryGetValue(e.Grant, out var grant) && grant.CountLeft(e.Sets) > 0 =>
-                With(record, grants: _grants.SetItem(e.Grant,
-                    grant with { Spent = grant.Spent.Add(e.Sets, 1), Round = e.Round, Attempt = e.Attempt })),
-            LedgerEvent.Closed e when _grants.TryGetValue(e.Grant, out var grant) && !grant.IsClosed =>
-                Closing(record, _grants.SetItem(e.Grant, grant with { IsClosed = true })),
-            LedgerEvent.Contradicted e => With(record, contradiction: e.Witnessed),
-            LedgerEvent.Reconciled e => With(record,
-                reconciled: _reconciled.Add(e.Charge), spent: _spent.Add(e.Charge), reconciledAt: record.Sequence),
-            _ => throw new InvalidOperationException(
-                $"Record {record.Sequence}: the event {record.Event.GetType().Name} is not possible here."),
+            LedgerEvent.Granted granted => ApplyGrant(record, granted),
+            LedgerEvent.Charged charged => ApplyCharge(record, charged),
+            LedgerEvent.Closed closed => ApplyClose(record, closed),
+            LedgerEvent.Contradicted e => new PrivacyLedger(this, record) { Contradiction = e.Witnessed },
+            LedgerEvent.Reconciled reconciled => ApplyReconciliation(record, reconciled),
+            _ => throw RejectEvent(record),
         };
     }
 
-    // A lost record may have charged either set, so both lose it. The cheaper set can lose more than the dearer one.
+    private LedgerGrant? FindLatestGrant(ChargeRequest request) =>
+        LatestGrantOfJob.TryGetValue((request.Job, request.PlanHash), out var key) ? GrantsBySequence[key] : null;
+
+    // False means that the job was started again, and needs a new grant.
+    private static bool ContinuesGrant(ChargeRequest request, LedgerGrant grant)
+    {
+        if (grant.IsClosed)
+            return false;
+        if (request.Round != grant.Round)
+            return request.Round > grant.Round;
+        return grant.CountLeft(request.Sets) > 0 || request.Attempt > grant.Attempt;
+    }
+
+    private LedgerDecision ChargeGrant(ChargeRequest request, LedgerGrant grant, DateTimeOffset now)
+    {
+        if (grant.CountLeft(request.Sets) < request.Releases)
+            return new LedgerDecision.Denied(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
+        return Accept(ListCharges(request, grant.Sequence, now));
+    }
+
+    private static LedgerEvent[] ListCharges(ChargeRequest request, long grantSequence, DateTimeOffset now)
+    {
+        var charge = new LedgerEvent.Charged(now, grantSequence, request.Round, request.Attempt, request.Sets);
+        return [.. Enumerable.Repeat(charge, request.Releases)];
+    }
+
+    // The most that any of these heads had spent beyond the shared one.
+    private PrivacyBudget BoundMissingLoss(LedgerHead[] heads, LedgerHead shared)
+    {
+        var epsilon = 0.0;
+        var delta = 0.0;
+        foreach (var head in heads.Where(head => head.Sequence > ReconciledAt))
+        {
+            epsilon = Math.Max(epsilon, BoundExcess(head.Spent.Epsilon, shared.Spent.Epsilon));
+            delta = Math.Max(delta, BoundExcess(head.Spent.Delta, shared.Spent.Delta));
+        }
+        return new PrivacyBudget(epsilon, delta);
+    }
+
+    private long CountLostRecords(long? newestSequence, LedgerHead shared)
+    {
+        // Without a head, any number of records may be missing.
+        if (newestSequence is not { } newest)
+            return long.MaxValue;
+        return newest > ReconciledAt ? Math.Max(0, newest - shared.Sequence) : 0;
+    }
+
+    // A lost record may have charged either set, so both lose it. The set with fewer charges can lose more.
     private static IEnumerable<LedgerEvent> ListLostCharges(LedgerGrant grant, long lost, DateTimeOffset now)
     {
-        var cheaper = grant.Spent.HeldOut < grant.Spent.Training ? PatientSets.HeldOut : PatientSets.Training;
-        for (long charged = 0; charged < Math.Min(lost, grant.CountLeft(cheaper)); charged++)
+        var lessCharged = grant.Spent.HeldOut < grant.Spent.Training ? PatientSets.HeldOut : PatientSets.Training;
+        for (long charged = 0; charged < Math.Min(lost, grant.CountLeft(lessCharged)); charged++)
         {
-            var sets = charged < grant.Left ? PatientSets.All : cheaper;
+            var sets = charged < grant.Left ? PatientSets.All : lessCharged;
             yield return new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt, sets);
         }
     }
 
     // Rounds up, because the difference can be too small to see after rounding.
-    private static double Beyond(double other, double own) => other <= own ? 0 : Math.BitIncrement(other - own);
+    private static double BoundExcess(double other, double own) => other <= own ? 0 : Math.BitIncrement(other - own);
 
-    // One job shows its own cost. Several show their best order, but never less than the largest of them. Lost jobs
-    // are known only at the enforced order.
-    private PrivacyBudget Summarise(double delta)
+    // A single job reports its own loss. Several are composed at their best Renyi order, but never report less than
+    // the largest single loss. The loss of reconciled records is known only at the enforced order.
+    private PrivacyBudget ComputeReportedLoss(double delta)
     {
-        var enforced = _spent.SpentAt(delta);
+        var enforced = Filter.SpentAt(delta);
         var jobs = Grants.Where(grant => grant.Counts).Select(grant => grant.Terms).ToList();
-        if (jobs.Count == 0 || !_reconciled.IsEmpty)
+        if (jobs.Count == 0 || !ReconciledLosses.IsEmpty)
             return enforced;
-        if (jobs is [var only] && (only.Cost.Delta <= delta || delta == Rule.Delta))
-            return only.Cost;
-        var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Whole));
-        var together = Math.Min(all.Spent(delta).Epsilon, enforced.Epsilon);
-        return new PrivacyBudget(Math.Max(together, jobs.Max(job => job.Cost.Epsilon)), delta);
+        var firstCost = jobs[0].Cost;
+        if (jobs.Count == 1 && (firstCost.Delta <= delta || delta == Rule.Delta))
+            return firstCost;
+        var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Whole));
+        var composed = Math.Min(accountant.Spent(delta).Epsilon, enforced.Epsilon);
+        return new PrivacyBudget(Math.Max(composed, jobs.Max(job => job.Cost.Epsilon)), delta);
     }
 
-    private PrivacyLedger Closing(LedgerRecord record, ImmutableDictionary<long, LedgerGrant> grants)
+    private PrivacyLedger ApplyGrant(LedgerRecord record, LedgerEvent.Granted granted)
     {
-        var spent = PrivacyFilter.Start(Rule);
-        foreach (var grant in grants.Values.OrderBy(grant => grant.Sequence).Where(grant => grant.Counts))
-            spent = spent.Add(grant.Terms);
-        foreach (var loss in _reconciled)
-            spent = spent.Add(loss);
-        return With(record, grants: grants, spent: spent);
+        var grant = new LedgerGrant(
+            record.Sequence, granted.At, granted.Job, granted.PlanHash, granted.Terms, Spent: default, Round: 0,
+            Attempt: 0, IsClosed: false);
+        return new PrivacyLedger(this, record, Filter.Add(granted.Terms))
+        {
+            GrantsBySequence = GrantsBySequence.Add(record.Sequence, grant),
+            LatestGrantOfJob = LatestGrantOfJob.SetItem((granted.Job, granted.PlanHash), record.Sequence),
+            Limit = granted.Limit,
+        };
     }
 
-    private PrivacyLedger With(
-        LedgerRecord record, ImmutableDictionary<long, LedgerGrant>? grants = null,
-        ImmutableDictionary<(string, Digest), long>? newest = null, ImmutableList<PrivacyBudget>? reconciled = null,
-        PrivacyFilter? spent = null, LedgerHead? contradiction = null, long? reconciledAt = null,
-        PrivacyBudget? limit = null) => new(
-            Origin, Scope, Rule, limit ?? Limit,
-            new LedgerHead(record.Sequence, record.Hash, spent?.Spent ?? Head.Spent),
-            grants ?? _grants, newest ?? _newest, reconciled ?? _reconciled, spent ?? _spent,
-            reconciledAt is null ? contradiction ?? Contradiction : null, reconciledAt ?? ReconciledAt);
+    private PrivacyLedger ApplyCharge(LedgerRecord record, LedgerEvent.Charged charge)
+    {
+        if (!GrantsBySequence.TryGetValue(charge.Grant, out var grant) || grant.CountLeft(charge.Sets) <= 0)
+            throw RejectEvent(record);
+        grant = grant with { Spent = grant.Spent.Add(charge.Sets, 1), Round = charge.Round, Attempt = charge.Attempt };
+        return new PrivacyLedger(this, record) { GrantsBySequence = GrantsBySequence.SetItem(charge.Grant, grant) };
+    }
+
+    // Closing an unused grant refunds it. A filter cannot subtract, so the remaining losses are composed again.
+    private PrivacyLedger ApplyClose(LedgerRecord record, LedgerEvent.Closed closed)
+    {
+        if (!GrantsBySequence.TryGetValue(closed.Grant, out var open) || open.IsClosed)
+            throw RejectEvent(record);
+        var grants = GrantsBySequence.SetItem(closed.Grant, open with { IsClosed = true });
+        var filter = PrivacyFilter.Start(Rule);
+        foreach (var grant in grants.Values.OrderBy(grant => grant.Sequence).Where(grant => grant.Counts))
+            filter = filter.Add(grant.Terms);
+        foreach (var loss in ReconciledLosses)
+            filter = filter.Add(loss);
+        return new PrivacyLedger(this, record, filter) { GrantsBySequence = grants };
+    }
+
+    private PrivacyLedger ApplyReconciliation(LedgerRecord record, LedgerEvent.Reconciled reconciled) =>
+        new(this, record, Filter.Add(reconciled.Charge))
+        {
+            ReconciledLosses = ReconciledLosses.Add(reconciled.Charge),
+            ReconciledAt = record.Sequence,
+            Contradiction = null,
+        };
+
+    private static InvalidOperationException RejectEvent(LedgerRecord record) =>
+        new($"Record {record.Sequence}: the event {record.Event.GetType().Name} is not possible here.");
 
     private LedgerDecision.Allowed Accept(params ReadOnlySpan<LedgerEvent> events) =>
         AcceptAt(Head.Sequence + 1, events);

@@ -18,8 +18,9 @@ namespace FedActors.Hospital.Records;
 //            at least what was released.
 
 /// <summary>
-/// The privacy ledger of one patient population, on disk. All methods are thread-safe. Each call may wait for the disk.
-/// So an actor that calls these methods needs its own dispatcher, as StepWorker has.
+/// Stores a <see cref="PrivacyLedger"/> as a write-ahead log: a charge to the privacy budget is on the disk before
+/// its release is allowed. All methods are thread-safe. Each call may wait for the disk, so an actor that calls them
+/// needs its own dispatcher, as StepWorker has.
 /// </summary>
 public sealed class PrivacyLedgerFile : IStoredLedger
 {
@@ -28,11 +29,16 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     private readonly Action _flush;
     private readonly string? _path;
     private PrivacyLedger _ledger;
-    private PrivacyRefusal? _unusable;
+    private PrivacyRefusal? _permanentRefusal;
 
     // The path is null for a stream that no other process can reach.
-    private PrivacyLedgerFile(Stream stream, Action flush, PrivacyLedger ledger, string? path) =>
-        (_stream, _flush, _ledger, _path) = (stream, flush, ledger, path);
+    private PrivacyLedgerFile(Stream stream, Action flush, PrivacyLedger ledger, string? path)
+    {
+        _stream = stream;
+        _flush = flush;
+        _ledger = ledger;
+        _path = path;
+    }
 
     /// <summary>The ledger as it is on the disk.</summary>
     public PrivacyLedger Ledger
@@ -52,11 +58,11 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         {
             lock (_gate)
             {
-                if (_unusable is not null)
-                    return _unusable;
+                if (_permanentRefusal is not null)
+                    return _permanentRefusal;
                 if (_ledger.Contradiction is { } witnessed)
                     return new PrivacyRefusal.LedgerRollback(_ledger.Head, witnessed);
-                return IsUnchanged(_ledger.Head) ? null : new PrivacyRefusal.LedgerReplaced();
+                return FileEndsWith(_ledger.Head) ? null : new PrivacyRefusal.LedgerReplaced();
             }
         }
     }
@@ -88,11 +94,12 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         try
         {
             LedgerLock.Take(file);
-            var begun = Begin(file, () => file.Flush(isFlushed), PrivacyLedger.Open(scope, rule, limit, now), path);
+            var firstRecord = PrivacyLedger.Open(scope, rule, limit, now);
+            var created = Begin(file, () => file.Flush(isFlushed), firstRecord, path);
             // If a power failure removed the new file's name, the next ledger would start with nothing spent.
             if (isFlushed)
                 FolderFlush.Of(path);
-            return begun;
+            return created;
         }
         catch
         {
@@ -135,9 +142,14 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     {
         var (ledger, damage, _) = LedgerReading.Of(stream);
         refusal = damage;
-        if (damage is null && ledger!.Scope != scope)
+        if (damage is not null)
+            return null;
+        if (ledger!.Scope != scope)
+        {
             refusal = new PrivacyRefusal.LedgerOfAnotherScope(scope, ledger.Scope);
-        return refusal is null ? new PrivacyLedgerFile(stream, flush, ledger!, path) : null;
+            return null;
+        }
+        return new PrivacyLedgerFile(stream, flush, ledger, path);
     }
 
     /// <inheritdoc/>
@@ -157,11 +169,12 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         if (held.Scope != ledger.Scope)
             return new LedgerDecision.Allowed([], ledger);
         var sequence = held.Head.Sequence;
-        var hash = sequence == ledger.Head.Sequence ? ledger.Head.Hash : LedgerAfter(sequence)?.Head.Hash;
+        var hash = sequence == ledger.Head.Sequence ? ledger.Head.Hash : ReplayUpTo(sequence)?.Head.Hash;
         var decision = ledger.Witness(held.Head, hash, now);
-        return decision is LedgerDecision.Allowed { Records.IsEmpty: false } && !held.IsSignedBy(own)
-            ? new LedgerDecision.Denied(new PrivacyRefusal.LedgerDisputed(held.Head))
-            : decision;
+        var isContradicted = decision is LedgerDecision.Allowed { Records.IsEmpty: false };
+        if (isContradicted && !held.IsSignedBy(own))
+            return new LedgerDecision.Denied(new PrivacyRefusal.LedgerDisputed(held.Head));
+        return decision;
     });
 
     /// <summary>
@@ -172,8 +185,8 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         string @operator, string reason, LedgerHead? known, long? sharedUpTo, PrivacyBudget charge,
         DateTimeOffset now) => Append(ledger =>
     {
-        var shared = sharedUpTo is { } record ? LedgerAfter(record)?.Head ?? default : default;
-        return ledger.Reconcile(@operator, reason, known, shared, charge, now);
+        var shared = sharedUpTo is { } sequence ? ReplayUpTo(sequence) : null;
+        return ledger.Reconcile(@operator, reason, known, shared?.Head ?? default, charge, now);
     });
 
     /// <summary>
@@ -190,7 +203,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         string path, string @operator, string reason, LedgerHead? known, PrivacyBudget charge, DateTimeOffset now,
         out string kept, long? sharedUpTo = null)
     {
-        path = Target(path);
+        path = ResolveLink(path);
         using var file = OpenLocked(path);
         var reading = LedgerReading.Of(file);
         if (reading.Ledger is not { } ledger)
@@ -200,10 +213,10 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         kept = Enumerable.Range(1, int.MaxValue)
             .Select(number => $"{path}.damaged-{number}").First(name => !File.Exists(name));
         File.Copy(path, kept);
-        var bytes = new byte[reading.WholeBytes];
+        var intact = new byte[reading.WholeBytes];
         file.Position = 0;
-        file.ReadExactly(bytes);
-        PrivateFile.WriteAllBytes(path, [.. bytes, .. mended.Records.SelectMany(LedgerCodec.Frame)], isFlushed: true);
+        file.ReadExactly(intact);
+        PrivateFile.WriteAllBytes(path, [.. intact, .. mended.Records.SelectMany(LedgerCodec.Frame)], isFlushed: true);
         FolderFlush.Of(path);
         return mended.Next;
     }
@@ -235,7 +248,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     }
 
     // The ledger directly after a record. Null if there is no such record.
-    private PrivacyLedger? LedgerAfter(long sequence)
+    private PrivacyLedger? ReplayUpTo(long sequence)
     {
         var ledger = LedgerReading.Of(_stream, sequence).Ledger;
         return ledger?.Head.Sequence == sequence ? ledger : null;
@@ -245,12 +258,12 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     {
         lock (_gate)
         {
-            if (_unusable is { } reason)
+            if (_permanentRefusal is { } reason)
                 return new LedgerDecision.Denied(reason);
             var decision = decide(_ledger);
-            if (decision is not LedgerDecision.Allowed { Records.IsEmpty: false } accepted)
+            if (decision is not LedgerDecision.Allowed accepted || accepted.Records.IsEmpty)
                 return decision;
-            if (!IsUnchanged(_ledger.Head))
+            if (!FileEndsWith(_ledger.Head))
                 return RefuseAll(new PrivacyRefusal.LedgerReplaced());
             var end = _stream.Length;
             try
@@ -271,7 +284,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
                 return RefuseAll(new PrivacyRefusal.LedgerUnavailable(e.Message));
             }
             // If the file was replaced during the write, the charge is lost.
-            if (!IsUnchanged(accepted.Next.Head))
+            if (!FileEndsWith(accepted.Next.Head))
                 return RefuseAll(new PrivacyRefusal.LedgerReplaced());
             _ledger = accepted.Next;
             return accepted;
@@ -279,7 +292,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     }
 
     // Whether the file at the path still ends with this record. No other ledger has the same record.
-    private bool IsUnchanged(LedgerHead head)
+    private bool FileEndsWith(LedgerHead head)
     {
         if (_path is null)
             return true;
@@ -302,7 +315,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
 
     private LedgerDecision.Denied RefuseAll(PrivacyRefusal reason)
     {
-        _unusable = reason;
+        _permanentRefusal = reason;
         return new LedgerDecision.Denied(reason);
     }
 
@@ -338,6 +351,10 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     }
 
     // If the path is a link, repair the file that it points to.
-    private static string Target(string path) =>
-        File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
+    private static string ResolveLink(string path)
+    {
+        if (!File.Exists(path))
+            return path;
+        return File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
+    }
 }
