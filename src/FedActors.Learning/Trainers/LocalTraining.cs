@@ -1,6 +1,6 @@
 //  What a hospital computes in a round
-//      fedavg:  E steps w -= rate * (gradient of the mean log loss of the batch + (l2 / N) w, bias free); update = w -
-//               w0.
+//      fedavg:  E steps w -= rate * (gradient of the mean log loss of the batch + (l2 / N) w). The bias has no penalty.
+//               The update is w - w0.
 //      fedprox: adds mu (w - w0) to the gradient.
 //  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx).
 //  Penalty:  each step adds (l2 / 2N)|w|² to the batch's mean loss. N is the number of training patients at all
@@ -15,7 +15,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>Local training as a pure function: the same plan, model, patients and seed give the same bits.</summary>
+/// <summary>The local SGD of FedAvg and FedProx at one hospital, without differential privacy. It is a pure function:
+/// the same plan, model, patients and seed give the same bits.</summary>
 public static class LocalTraining
 {
     /// <summary>Trains on one hospital's patients.</summary>
@@ -68,32 +69,41 @@ public static class LocalTraining
         Action? onStep = null)
     {
         var loss = double.PositiveInfinity;
-        var cause = (Exception?)null;
+        Exception? cause = null;
         // The largest number of steps known to succeed, and the smallest known to fail.
+        var maxGood = 0;
+        var minBad = plan.LocalSteps + 1;
         var steps = plan.LocalSteps;
-        var good = 0;
-        var bad = steps + 1;
-        var next = steps;
-        while (next > 0)
+        while (steps > 0)
         {
             try
             {
-                var outcome = Run(next == plan.LocalSteps ? plan : plan with { LocalSteps = next }, totalPatients,
-                    model, parameters, patients, batchSeed, update, scratch, onStep);
-                if (outcome.HasFailed)
-                    (bad, loss) = (next, double.IsFinite(outcome.Loss) ? outcome.Loss : loss);
-                else if (next + 1 == bad)
-                    return outcome with { HasFailed = next < steps, Cause = cause };
+                var isShortened = steps < plan.LocalSteps;
+                var trial = isShortened ? plan with { LocalSteps = steps } : plan;
+                var result = Run(trial, totalPatients, model, parameters, patients, batchSeed, update, scratch, onStep);
+                if (result.HasFailed)
+                {
+                    minBad = steps;
+                    if (double.IsFinite(result.Loss))
+                        loss = result.Loss;
+                }
+                else if (steps + 1 == minBad)
+                {
+                    return result with { HasFailed = isShortened, Cause = cause };
+                }
                 else
-                    good = next;
+                {
+                    maxGood = steps;
+                }
             }
             // The values of a patient may have caused the failure. A cancelled round needs no update.
             catch (Exception e) when (e is not OperationCanceledException)
             {
-                bad = next;
+                minBad = steps;
                 cause = e;
             }
-            next = bad - good == 1 ? good : (good + bad) / 2;
+            // Once the bounds meet, this repeats the last good run, because a failed one has overwritten its update.
+            steps = (maxGood + minBad) / 2;
         }
         update.Clear();
         return new TrainingResult(patients.Rows, loss, HasFailed: true) { Cause = cause };
@@ -119,26 +129,34 @@ public static class LocalTraining
         // LocalStep centres the 0/1 inputs of a logistic regression.
         var isCentred = model is LinearModel { Layout.Outcome: OutcomeKind.Binary };
         var shares = isCentred ? patients.Shares.AsSpan() : [];
-        var speedUp = LocalStep.SpeedUp(plan, parameters, shares, isCentred ? patients.OutcomeShare : null);
+        var prevalence = isCentred ? patients.OutcomeShare : null;
+        var speedUp = LocalStep.SpeedUp(plan, parameters, shares, prevalence);
         if (!batches.IsFull)
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
-        var parts = model is LinearModel { Layout.Outcome: OutcomeKind.Real } && plan.LocalSteps > 1
-            ? LocalStep.Parts(plan.LearningRate, patients.LargestCurvature)
-            : 1;
-        if (parts > 1)
-            plan = plan with { LearningRate = plan.LearningRate / parts };
+        var substeps = CountSubsteps(plan, model, patients);
+        if (substeps > 1)
+            plan = plan with { LearningRate = plan.LearningRate / substeps };
         for (var step = 0; step < plan.LocalSteps; step++)
         {
             var batch = batches.Next();
-            for (var part = 0; part < parts; part++)
+            for (var substep = 0; substep < substeps; substep++)
             {
                 var loss = model.LossAndGradient(local, batch, gradient);
-                if (step == 0 && part == 0 && batches.IsFull)
+                if (step == 0 && substep == 0 && batches.IsFull)
                     incomingLoss = loss;
                 LocalStep.Take(plan, totalPatients, model.Layout, parameters, local, gradient, shares, speedUp);
             }
         }
         TensorPrimitives.Subtract(local, parameters, update);
         return incomingLoss;
+    }
+
+    // A linear regression divides each step into smaller ones if the whole step would diverge.
+    private static int CountSubsteps(LocalSgd plan, IModel model, PatientTable patients)
+    {
+        var isLinearRegression = model is LinearModel { Layout.Outcome: OutcomeKind.Real };
+        if (!isLinearRegression || plan.LocalSteps <= 1)
+            return 1;
+        return LocalStep.Parts(plan.LearningRate, patients.LargestCurvature);
     }
 }

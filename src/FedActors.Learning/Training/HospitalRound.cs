@@ -2,8 +2,10 @@
 //      train -> clip and add noise -> encode. The ledger is charged before, and the update is masked afterwards.
 //  Failures: a built-in model may diverge. The hospital then sends zeros with its usual weight, and adds one to a
 //            masked count of failures. If a script or a network fails, the hospital leaves the round.
-//            With noise for patients, a failure costs only its patient. Any other failure throws, and nothing is sent.
-//  Noise:    PrivateTraining.cs. Running statistics, the loss and the tensors beyond the range stay at the hospital.
+//            With differential privacy, a failure in one patient's gradient drops only that patient. Any other
+//            failure throws, and nothing is sent.
+//  DP-SGD:   see PrivateTraining.cs. Running statistics, the loss and the names of tensors that exceed the
+//            fixed-point range then stay at the hospital.
 
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
@@ -17,7 +19,8 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>Makes a hospital's update for one round.</summary>
+/// <summary>The client update of federated learning: trains the global model on one hospital's patients, with or
+/// without differential privacy, and encodes the update in fixed point for secure aggregation.</summary>
 internal sealed class HospitalRound(TrainingStep step, StepInput input)
 {
     private TrainingJob Job => step.Job;
@@ -36,58 +39,66 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
     public ValueTask<StepOutcome> MakeUpdateAsync(Memory<byte> encoded, CancellationToken stop)
     {
         if (!Job.HasNoise)
-            return MakePlainAsync(encoded, stop);
+            return RunWithoutDpAsync(encoded, stop);
 
         var sums = new NoisySum(step.Noise!, Code.Parties, input.Noise!.Random);
         if (Job.Privacy.IsDistributed)
-            return ShareNoiseAsync(sums, encoded, stop);
-        return AddWholeNoiseAsync(sums, encoded, stop);
+            return ReleaseGradientSumAsync(sums, encoded, stop);
+        return RunDpSgdAsync(sums, encoded, stop);
     }
 
-    private async ValueTask<StepOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<StepOutcome> RunWithoutDpAsync(Memory<byte> encoded, CancellationToken stop)
     {
         using var update = new UpdateBuffer(Layout, Code, encoded);
         var result = await TrainAsync(update.Bytes, stop);
 
         // The cap limits the weight of a large hospital. A refusal would reveal its number of patients.
-        var details = new UpdateDetails(Code.LimitWeight(result.Patients))
+        var weight = Code.LimitWeight(result.Patients);
+        var restarts = result.WasRestarted ? 1 : 0;
+        var details = new UpdateDetails(weight)
         {
             HasFailed = result.HasFailed,
-            Counts = Job.Model.IsScript ? [result.WasRestarted ? 1 : 0] : [],
+            Counts = Job.Model.IsScript ? [restarts] : [],
             Loss = double.IsFinite(result.Loss) ? result.Loss : null,
         };
         new UpdateEncoder(Layout, Code, Model).Encode(Element, update.Bytes.Span, details, encoded.Span);
         return new StepOutcome(details.HasFailed, result.Cause);
     }
 
-    private async ValueTask<StepOutcome> ShareNoiseAsync(NoisySum sums, Memory<byte> encoded, CancellationToken stop)
+    // Distributed differential privacy: one sum of clipped gradients, with this hospital's share of the noise.
+    private async ValueTask<StepOutcome> ReleaseGradientSumAsync(
+        NoisySum sums, Memory<byte> encoded, CancellationToken stop)
     {
         var sum = new long[step.Length];
-        await sums.ReleaseAsync(await SplitAsync(Model.Parameters.ToArray(), stop), sum, stop);
+        var gradients = await GetGradientsAsync(Model.Parameters.ToArray(), stop);
+        await sums.ReleaseAsync(gradients, sum, stop);
         Code.EncodeWhole(sum, input.Noise!.NominalPatients, encoded.Span);
         return new StepOutcome { PatientFailure = sums.FirstFailure };
     }
 
-    private async ValueTask<StepOutcome> AddWholeNoiseAsync(NoisySum sums, Memory<byte> encoded, CancellationToken stop)
+    // Several steps of DP-SGD, for which this hospital adds all of the noise.
+    private async ValueTask<StepOutcome> RunDpSgdAsync(NoisySum sums, Memory<byte> encoded, CancellationToken stop)
     {
         var patients = input.Noise!.NominalPatients;
         var update = new double[Model.Length];
         var training = new PrivateTraining(Job, sums, input.Noise.Random);
-        var totals = await training.TrainAsync(SplitAsync, patients, Model.Parameters.ToArray(), update, stop);
+        var start = Model.Parameters.ToArray();
+        var totals = await training.TrainAsync(GetGradientsAsync, patients, start, update, stop);
 
         // Only the noisy values and the public weight leave the hospital.
         var details = new UpdateDetails(Code.LimitWeight(patients));
         var encoder = new UpdateEncoder(Layout, Code, Model);
-        var beyond = encoder.Encode(ElementType.Float64, MemoryMarshal.AsBytes(update.AsSpan()), details, encoded.Span);
+        var updateBytes = MemoryMarshal.AsBytes(update.AsSpan());
+        var outOfRange = encoder.Encode(ElementType.Float64, updateBytes, details, encoded.Span);
         SideTotals.Encode(totals, details.Weight, Code, encoded.Span);
-        var first = Layout.NameTensors(beyond).FirstOrDefault();
-        return new StepOutcome { PatientFailure = sums.FirstFailure, TensorBeyond = first };
+        var firstOutOfRange = Layout.NameTensors(outOfRange).FirstOrDefault();
+        return new StepOutcome { PatientFailure = sums.FirstFailure, TensorBeyond = firstOutOfRange };
     }
 
-    private ValueTask<IPatientVectors> SplitAsync(ReadOnlyMemory<double> point, CancellationToken stop) =>
+    private ValueTask<IPatientVectors> GetGradientsAsync(ReadOnlyMemory<double> point, CancellationToken stop) =>
         input.Data.SplitByPatientAsync(step.AskForGradients(point), stop);
 
-    // The update has the layout's type.
+    // Writes the update in the layout's element type.
     private async ValueTask<TrainingResult> TrainAsync(Memory<byte> update, CancellationToken stop)
     {
         var seed = RoundSeed.Of(Job.Job.Terms.Seed, input.Hospital, step.Iteration);

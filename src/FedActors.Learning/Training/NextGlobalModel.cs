@@ -8,26 +8,26 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Learning.Training;
 
 /// <summary>
-/// Calculates the next model from a round's model and its opened sum. Each hospital calculates this model itself,
-/// and the hub never sees it. All steps are in IEEE double precision, element by element, so that all hospitals
-/// get the same bytes. The strategy sees one block at a time, because a large model has no room for a copy in doubles.
-/// It never sees running statistics.
+/// The server update of federated learning: applies the aggregated update to the global model, for example with FedAvg
+/// or FedAdam. Each hospital computes it itself, so the hub never sees the model. All arithmetic is element-wise in
+/// IEEE double precision, so that all hospitals get the same bytes. The optimiser works on one block at a time, to
+/// avoid a copy of a large model in doubles. The running statistics of batch normalisation bypass the optimiser.
 /// </summary>
-/// <param name="strategy">Turns the mean update of the weights into the next weights.</param>
+/// <param name="strategy">The server optimiser. It turns the mean update into the next weights.</param>
 /// <param name="layout">The tensors of the model.</param>
 public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout layout)
 {
-    private const int Block = 1 << 13;
+    private const int BlockSize = 1 << 13;
 
-    // One number for each vector in the strategy's state. Each vector is as long as an update.
-    private readonly double[] _firstState = strategy.FirstState(1);
+    // The initial value of each state vector of the optimiser, such as momentum. Each is as long as an update.
+    private readonly double[] _initialState = strategy.FirstState(1);
 
-    // A sum with noise ends with the count of dropped patients.
+    // The length of a differentially private sum, which ends with the count of dropped patients.
     private int? NoisyLength { get; init; }
 
     private ElementType Element => layout.Element;
 
-    /// <summary>The calculation for a job.</summary>
+    /// <summary>Creates the server update for a job.</summary>
     public static NextGlobalModel For(TrainingJob job)
     {
         var strategy = job.Steps.CreateStrategy();
@@ -39,21 +39,21 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
     /// <summary>The model for the first round: these parameters, and the strategy's first state.</summary>
     public GlobalModel Start(GlobalModel parameters)
     {
-        if (_firstState.Length == 0)
+        if (_initialState.Length == 0)
             return parameters;
-        var content = new byte[checked(Element.Size() * (layout.Length + _firstState.Length * layout.Length))];
+        var content = new byte[checked(Element.Size() * (layout.Length + _initialState.Length * layout.Length))];
         parameters.As(layout).ParameterBytes().CopyTo(content);
-        var block = new double[Math.Min(Block, layout.Length)];
-        for (var vector = 0; vector < _firstState.Length; vector++)
+        var block = new double[Math.Min(BlockSize, layout.Length)];
+        for (var vector = 0; vector < _initialState.Length; vector++)
         {
-            Array.Fill(block, _firstState[vector]);
-            for (var at = 0; at < layout.Length; at += Block)
+            Array.Fill(block, _initialState[vector]);
+            for (var start = 0; start < layout.Length; start += BlockSize)
             {
-                var length = Math.Min(Block, layout.Length - at);
-                Element.Write(block.AsSpan(0, length), content.AsSpan(LocateState(vector, at, length)));
+                var length = Math.Min(BlockSize, layout.Length - start);
+                Element.Write(block.AsSpan(0, length), content.AsSpan(LocateState(vector, start, length)));
             }
         }
-        return Seal(content);
+        return CreateModel(content);
     }
 
     /// <summary>The model after a round.</summary>
@@ -62,8 +62,9 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
     /// </exception>
     public GlobalModel Advance(GlobalModel model, DecodedSum sum)
     {
-        if (sum.Mean.Length != (NoisyLength ?? layout.Length) || model.Length != layout.Length
-            || model.StateLength != _firstState.Length * layout.Length)
+        var sumFits = sum.Mean.Length == (NoisyLength ?? layout.Length);
+        var modelFits = model.Length == layout.Length && model.StateLength == _initialState.Length * layout.Length;
+        if (!sumFits || !modelFits)
             throw new ArgumentException(
                 $"An update of {sum.Mean.Length} numbers does not fit a model of {model.Length} with a state of "
                     + $"{model.StateLength}.", nameof(sum));
@@ -74,62 +75,62 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
         {
             if (!tensor.IsStatistic)
             {
-                MoveWeights(tensor, sum, content);
+                UpdateWeights(tensor, sum, content);
             }
-            // With noise, the sum has no statistics. They keep their values.
+            // With differential privacy, the sum has no statistics. They keep their values.
             else if (!sum.Statistics.IsEmpty)
             {
-                MoveStatistics(tensor, statistics[..tensor.Length], content);
+                UpdateStatistics(tensor, statistics[..tensor.Length], content);
                 statistics = statistics[tensor.Length..];
             }
         }
-        return Seal(content);
+        return CreateModel(content);
     }
 
-    private void MoveWeights(ModelTensor tensor, DecodedSum sum, Span<byte> content)
+    private void UpdateWeights(ModelTensor tensor, DecodedSum sum, Span<byte> content)
     {
-        var start = tensor.Offset;
-        var longest = Math.Min(Block, tensor.Length);
-        var weightBlock = new double[longest];
-        var meanBlock = new double[longest];
-        var stateBlock = new double[_firstState.Length * longest];
-        for (var at = 0; at < tensor.Length; at += Block)
+        var blockLength = Math.Min(BlockSize, tensor.Length);
+        var weightBlock = new double[blockLength];
+        var meanBlock = new double[blockLength];
+        var stateBlock = new double[_initialState.Length * blockLength];
+        for (var start = 0; start < tensor.Length; start += BlockSize)
         {
-            var length = Math.Min(Block, tensor.Length - at);
-            var stored = content[Element.Locate(tensor.Offset + at, length)];
+            var length = Math.Min(BlockSize, tensor.Length - start);
+            var offset = tensor.Offset + start;
+            var stored = content[Element.Locate(offset, length)];
             var weights = weightBlock.AsSpan(0, length);
             var mean = meanBlock.AsMemory(0, length);
-            var state = stateBlock.AsSpan(0, _firstState.Length * length);
+            var state = stateBlock.AsSpan(0, _initialState.Length * length);
             Element.Read(stored, weights);
-            sum.Mean.Read(start + at, mean.Span);
-            for (var vector = 0; vector < _firstState.Length; vector++)
-                Element.Read(content[LocateState(vector, start + at, length)], state.Slice(vector * length, length));
+            sum.Mean.Read(offset, mean.Span);
+            for (var vector = 0; vector < _initialState.Length; vector++)
+                Element.Read(content[LocateState(vector, offset, length)], state.Slice(vector * length, length));
 
-            var update = new AggregatedUpdate(mean, sum.TotalWeight, sum.Parties) { Offset = tensor.Offset + at };
+            var update = new AggregatedUpdate(mean, sum.TotalWeight, sum.Parties) { Offset = offset };
             strategy.Move(weights, state, update);
             if (!ModelBound.Holds(weights, state))
                 throw NextModel.NotFinite();
 
             Element.Write(weights, stored);
-            for (var vector = 0; vector < _firstState.Length; vector++)
-                Element.Write(state.Slice(vector * length, length), content[LocateState(vector, start + at, length)]);
+            for (var vector = 0; vector < _initialState.Length; vector++)
+                Element.Write(state.Slice(vector * length, length), content[LocateState(vector, offset, length)]);
         }
     }
 
-    private void MoveStatistics(ModelTensor tensor, ReadOnlySpan<double> changes, Span<byte> content)
+    private void UpdateStatistics(ModelTensor tensor, ReadOnlySpan<double> changes, Span<byte> content)
     {
         var stored = content[Element.Locate(tensor.Offset, tensor.Length)];
         var values = new double[tensor.Length];
         Element.Read(stored, values);
-        // A hospital cuts its statistics to the same bound. Rounding must not carry them over it.
+        // A hospital clamps its statistics to the same bound. Rounding must not carry them over it.
         for (var i = 0; i < values.Length; i++)
             values[i] = Math.Clamp(values[i] + changes[i], -ModelBound.Weight, ModelBound.Weight);
         Element.Write(values, stored);
     }
 
-    private Range LocateState(int vector, int at, int length) =>
-        Element.Locate(layout.Length + vector * layout.Length + at, length);
+    private Range LocateState(int vector, int start, int length) =>
+        Element.Locate(layout.Length + vector * layout.Length + start, length);
 
-    private GlobalModel Seal(byte[] content) =>
+    private GlobalModel CreateModel(byte[] content) =>
         GlobalModel.Own(content, Digest.Of(content), layout.Length, Element);
 }

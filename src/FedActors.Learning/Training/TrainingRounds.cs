@@ -12,12 +12,13 @@ using FedActors.Tables.Faults;
 namespace FedActors.Learning.Training;
 
 /// <summary>
-/// Federated training as an analysis. In each round the hospitals train the model, and the job's strategy turns their
-/// mean update into the next model. Some rounds are followed by an <see cref="InterimTest"/>. If the job keeps the best
-/// model, the last test puts that model back.
+/// The loop of federated learning, as in FedAvg. In each round the hospitals train the global model, secure aggregation
+/// adds their updates, and the server optimiser turns the mean update into the next model. Some rounds are followed by
+/// an evaluation (<see cref="InterimTest"/>), which serves model selection and early stopping.
 /// </summary>
-/// <param name="jobIn">The job with its inputs decided. It returns the same object for the same findings.</param>
-public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> jobIn) : IAnalysis
+/// <param name="resolveJob">Returns the job with the features that earlier steps have chosen. It returns the same
+/// object for the same choices.</param>
+public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> resolveJob) : IAnalysis
 {
     public Disclosure Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
 
@@ -25,9 +26,10 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     {
         get
         {
-            var weights = CountMostWeights();
+            var weights = CountMaxWeights();
             var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
-            return new VectorLengths(CountTests() > 0 ? new InterimTest(job.Widen(), GlobalModel.None).Length : 0)
+            var testLength = CountTests() > 0 ? new InterimTest(job.Widen(), GlobalModel.None).Length : 0;
+            return new VectorLengths(testLength)
             {
                 InTraining = job.HasNoise && HasLayout ? job.StepLength : weights,
                 WeightBytes = weights * vectors * job.Model.Element.Size(),
@@ -39,7 +41,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 
     private bool HasLayout => job.Bytes > 0;
 
-    /// <summary>Only the training, for a job that leaves nothing open.</summary>
+    /// <summary>Only the training rounds, for a job whose features are already fixed.</summary>
     public static IAnalysis Alone(TrainingJob job) => new TrainingRounds(job, _ => job);
 
     public IEnumerable<Fault> FindFaults(int hospitals) =>
@@ -47,40 +49,40 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 
     public State Start(State before)
     {
-        var decided = jobIn(before);
-        var layout = decided.Model.Layout;
+        var resolved = resolveJob(before);
+        var layout = resolved.Model.Layout;
         var start = before.Weights.IsEmpty
-            ? GlobalModel.Of(layout.Start(decided.Job.Terms.Seed).AsSpan(), element: layout.Element)
-            : ClearLeftOut(decided.Model, before.Weights);
-        return before with { Weights = NextGlobalModel.For(decided).Start(start) };
+            ? GlobalModel.Of(layout.Start(resolved.Job.Terms.Seed).AsSpan(), element: layout.Element)
+            : ZeroExcludedFeatures(resolved.Model, before.Weights);
+        return before with { Weights = NextGlobalModel.For(resolved).Start(start) };
     }
 
     public Step? NextStep(State state)
     {
-        var decided = jobIn(state);
-        var trained = CountTrained(state);
+        var resolved = resolveJob(state);
+        var trained = CountTrainedRounds(state);
         if (IsTestDue(state))
         {
-            var test = decided.Ask("test", new InterimTest(decided, state.Weights));
-            return trained > 0 ? test with { Model = decided } : test;
+            var test = resolved.Ask("test", new InterimTest(resolved, state.Weights));
+            return trained > 0 ? test with { Model = resolved } : test;
         }
-        if (IsOver(state, trained))
+        if (IsFinished(state, trained))
             return null;
-        var step = new TrainingStep(decided, trained + 1, state.Weights);
+        var step = new TrainingStep(resolved, trained + 1, state.Weights);
         return job.HasNoise ? step with { Sets = TestFollows.ChooseTraining(job, state) } : step;
     }
 
     public State Update(State state, OpenSum sum)
     {
-        var decided = jobIn(state);
+        var resolved = resolveJob(state);
         if (IsTestDue(state))
-            return ReadTest(decided, state, sum);
+            return ApplyTestResult(resolved, state, sum);
         if (job.Model.IsScript)
         {
             var before = state.Find<ScriptRounds>() ?? ScriptRounds.None;
-            state = state.With(before.Add(CountTrained(state) + 1, sum.Decoded));
+            state = state.With(before.Add(CountTrainedRounds(state) + 1, sum.Decoded));
         }
-        var next = Advance(decided, state.Weights.As(decided.Model.Layout), sum.Decoded);
+        var next = Advance(resolved, state.Weights.As(resolved.Model.Layout), sum.Decoded);
         return state with { Weights = next, Loss = ReadLoss(state, sum) };
     }
 
@@ -90,39 +92,41 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
                 + $"training have no metrics: a hospital could not apply the model. {EvaluateModel.FailureCause}");
         result = state.Find<ScriptRounds>()?.AddWarnings(result) ?? result;
-        result = WarnOfSelection(state, result).WithWeights(jobIn(state), state.Weights);
-        return state.Find<ModelSelection>() is { KeepsBest: true } best ? result.WithKeptRound(best.Round) : result;
+        result = ReportModelSelection(state, result);
+        result = result.WithWeights(resolveJob(state), state.Weights);
+        var selection = state.Find<ModelSelection>();
+        return selection is { KeepsBest: true } ? result.WithKeptRound(selection.Round) : result;
     }
 
     public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds)
     {
-        var decided = jobIn(state);
-        result = TrainingReview.AddTo(result, decided, rounds);
+        var resolved = resolveJob(state);
+        result = TrainingReview.AddTo(result, resolved, rounds);
         if (result.SecureAggregation is not { } security)
             return result;
-        var ringBits = TrainingCode.ChooseRingBits(decided, RoundSummary.CountInvited(rounds));
+        var ringBits = TrainingCode.ChooseRingBits(resolved, RoundSummary.CountInvited(rounds));
         return result with { SecureAggregation = security with { RingBits = ringBits } };
     }
 
     // A feature that is left out has no gradient. So its weights stay 0, and the finished model ignores it too.
-    private static GlobalModel ClearLeftOut(ModelPlan model, GlobalModel earlier)
+    private static GlobalModel ZeroExcludedFeatures(ModelPlan model, GlobalModel earlier)
     {
         var features = model.Design.Features;
         if (!features.Any(feature => feature.IsLeftOut))
             return earlier;
         double[] weights = [.. earlier.As(model.Layout).Parameters];
-        var first = model.Layout.Tensors[0];
-        for (var at = 0; at < first.Length; at++)
+        var inputLayer = model.Layout.Tensors[0];
+        for (var i = 0; i < inputLayer.Length; i++)
         {
             // A perceptron has a row of weights for each feature, and a regression has a column.
-            var feature = model.Kind == ModelKind.Mlp ? at / first.Shape[1] : at % features.Length;
+            var feature = model.Kind == ModelKind.Mlp ? i / inputLayer.Shape[1] : i % features.Length;
             if (features[feature].IsLeftOut)
-                weights[at] = 0;
+                weights[i] = 0;
         }
         return GlobalModel.Of(weights, element: model.Element);
     }
 
-    private static int CountTrained(State state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
+    private static int CountTrainedRounds(State state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
 
     private double ReadLoss(State state, OpenSum sum)
     {
@@ -136,40 +140,43 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 
     private bool IsTestDue(State state)
     {
-        var trained = CountTrained(state);
-        return state.Find<TestsSoFar>()?.LastRound != trained && jobIn(state).IsTestedAfter(trained);
+        var trained = CountTrainedRounds(state);
+        return state.Find<TestsSoFar>()?.LastRound != trained && resolveJob(state).IsTestedAfter(trained);
     }
 
-    private State ReadTest(TrainingJob decided, State state, OpenSum sum)
+    private State ApplyTestResult(TrainingJob resolved, State state, OpenSum sum)
     {
-        var round = CountTrained(state);
+        var round = CountTrainedRounds(state);
         var totals = sum.Totals.AsSpan();
         var before = state.Find<TestsSoFar>() ?? new TestsSoFar(0, 0, 0);
         var failed = before.Failed + (InterimTest.HasFailed(totals) ? 1 : 0);
         state = state.With(new TestsSoFar(before.Count + 1, failed, round));
-        if (new InterimTest(decided, state.Weights).Read(totals, sum.Decoded.Parties) is { } metrics)
+        var metrics = new InterimTest(resolved, state.Weights).Read(totals, sum.Decoded.Parties);
+        if (metrics is not null)
         {
-            // Absent hospitals can leave a small group.
-            var small = new SmallCounts(job.Job.MinimumCount);
-            if (!small.IsSmall(metrics.N))
-                state = state with { Figures = [metrics.RoundCounts(small).ToFigure(decided.Metric, round)] };
+            // If hospitals are absent, too few patients may remain to publish a metric.
+            var smallCounts = new SmallCounts(job.Job.MinimumCount);
+            if (!smallCounts.IsSmall(metrics.N))
+                state = state with { Figures = [metrics.RoundCounts(smallCounts).ToFigure(resolved.Metric, round)] };
             if (job.Evaluation.Selects)
-                state = Select(decided, state, metrics, round);
+                state = SelectModel(resolved, state, metrics, round);
         }
-        if (!IsOver(state, round))
+        if (!IsFinished(state, round))
             return state;
         if (state.Find<ModelSelection>() is { KeepsBest: true })
-            state = state with { Weights = state.Kept.As(decided.Model.Layout) };
+            state = state with { Weights = state.Kept.As(resolved.Model.Layout) };
         return state.DropKept();
     }
 
-    private static State Select(TrainingJob decided, State state, Metrics metrics, int round)
+    private static State SelectModel(TrainingJob resolved, State state, Metrics metrics, int round)
     {
         var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
-        var metric = decided.Metric;
+        var metric = resolved.Metric;
         var cases = metrics.FindOwn(metric)?.Patients ?? metrics.N;
-        var best = selection.After(round, metrics.Of(metric), cases, metric, decided.Evaluation.Keep);
-        return best.IsKept && best.Round == round ? state.With(best).KeepWeights() : state.With(best);
+        var best = selection.After(round, metrics.Of(metric), cases, metric, resolved.Evaluation.Keep);
+        state = state.With(best);
+        var isNewBest = best.IsKept && best.Round == round;
+        return isNewBest ? state.KeepWeights() : state;
     }
 
     private IEnumerable<string> ListSums()
@@ -185,25 +192,25 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 
         yield return $"changes of {weights}";
         yield return "the model's mean error on the training patients";
+        var split = job.Evaluation.Selects ? "validation" : "test";
         if (CountTests() > 0)
-            yield return $"counts of {(job.Evaluation.Selects ? "validation" : "test")} patients by outcome and by "
-                + "range of prediction";
+            yield return $"counts of {split} patients by outcome and by range of prediction";
     }
 
-    // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.
-    // The layout of a model that is too large cannot be built.
-    private long CountMostWeights() =>
+    // A model has no layout if it is too large, or if earlier steps must still choose its features. The bound then
+    // assumes that each column gets a missing-value indicator.
+    private long CountMaxWeights() =>
         HasLayout ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.Widen().Model);
 
     private string DescribeWeights()
     {
-        var most = CountMostWeights();
+        var count = CountMaxWeights();
         if (HasLayout)
-            return FormattableString.Invariant($"the model's {most:#,0} weights");
-        return FormattableString.Invariant($"the model's weights (at most {most:#,0})");
+            return FormattableString.Invariant($"the model's {count:#,0} weights");
+        return FormattableString.Invariant($"the model's weights (at most {count:#,0})");
     }
 
-    private JobResult WarnOfSelection(State state, JobResult result)
+    private JobResult ReportModelSelection(State state, JobResult result)
     {
         if (!job.Evaluation.Selects)
             return result;
@@ -224,25 +231,25 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
             + "neither trained nor tested the model. The curve of the training shows their metric.");
     }
 
-    private static GlobalModel Advance(TrainingJob decided, GlobalModel model, DecodedSum sum)
+    private static GlobalModel Advance(TrainingJob resolved, GlobalModel model, DecodedSum sum)
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)
             throw new FaultException(Divergence.Fault("Training diverged at all hospitals."));
         try
         {
-            return NextGlobalModel.For(decided).Advance(model, sum);
+            return NextGlobalModel.For(resolved).Advance(model, sum);
         }
-        catch (FaultException e) when (decided.Model.IsScript)
+        catch (FaultException e) when (resolved.Model.IsScript)
         {
             throw new FaultException(e.Faults[0] with { Where = "job.model.run", Fix = Divergence.ChecksOfScripts });
         }
     }
 
-    private bool IsOver(State state, int rounds) =>
+    private bool IsFinished(State state, int rounds) =>
         rounds >= job.Rounds || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
 
-    /// <param name="LastRound">The round of training whose model the newest test had.</param>
+    /// <param name="LastRound">The training round whose model was tested last.</param>
     [StatePart("tests-so-far")]
     private sealed record TestsSoFar(int Count, int Failed, int LastRound);
 }

@@ -7,12 +7,13 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>Each hospital trains the round's model on its patients, and sends the change of the weights.</summary>
+/// <summary>One round of federated learning: each hospital trains the global model on its own patients, and contributes
+/// its model update to a secure sum. <see cref="HospitalRound"/> computes that update.</summary>
 public sealed record TrainingStep : Step
 {
-    /// <param name="job">With its inputs decided.</param>
+    /// <param name="job">The job, with its features fixed.</param>
     /// <param name="round">The round of training, from 1.</param>
-    /// <param name="weights">As the job's state holds them.</param>
+    /// <param name="weights">The global model, as stored in the job's state.</param>
     public TrainingStep(TrainingJob job, int round, GlobalModel weights) : base("train")
     {
         Job = job;
@@ -36,7 +37,7 @@ public sealed record TrainingStep : Step
 
     public override Fault? FindFault()
     {
-        // The penalty of a step divides by this number.
+        // The L2 penalty is divided by this number.
         if (Job.Patients == 0 && !Job.Model.IsScript)
             return new Fault(JobFaults.JobNotForFederation, "The job has no number of patients.", "job.patients",
                 "Give job.patients, or let each hospital's policy give nominal-patients.");
@@ -47,16 +48,20 @@ public sealed record TrainingStep : Step
         return null;
     }
 
-    public override ValueTask<Readiness> PrepareAsync(IJobData data) => Job.HasNoise
-        ? AskForGradients(point: default).PrepareAsync(data)
-        : ((ITrainingData)data).Trainer.PrepareAsync(Job, default);
+    public override ValueTask<Readiness> PrepareAsync(IJobData data)
+    {
+        if (Job.HasNoise)
+            return AskForGradients(point: default).PrepareAsync(data);
+        return ((ITrainingData)data).Trainer.PrepareAsync(Job, default);
+    }
 
-    /// <summary>For a job with noise: asks for each patient's gradient at these weights.</summary>
+    /// <summary>For DP-SGD: the query for each patient's gradient at these weights.</summary>
     public IQuestion AskForGradients(ReadOnlyMemory<double> point)
     {
         if (Job.Model.IsNetwork)
             return ModelQuestion.CreateNetworkStep(Job, point.ToArray, Job.Privacy.Clip, unit: Job.Privacy.Clip);
-        // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
+        // A derived clipping norm fits one row. Clipping the sum of a patient's rows to it would bias the predicted
+        // risks downwards, so her rows are averaged.
         return new ModelQuestion(Job, Weights.Length,
             () => new GradientQuery(new RowModel(Job.Model, point.Span), AveragesRows: Job.Privacy.DerivesClip));
     }
