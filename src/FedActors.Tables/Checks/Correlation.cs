@@ -54,7 +54,7 @@ public readonly record struct Correlation(double Patients, double Weighted)
     public double[] ToNumbers() => [Patients, Weighted];
 
     /// <summary>Whether chance cannot explain it.</summary>
-    public bool IsReal(SignificanceLevel chance) => Math.Abs(Value) > chance.ErrorsOfEach * Error;
+    public bool IsReal(SignificanceLevel chance) => Math.Abs(Value) > chance.JointCriticalZ * Error;
 
     /// <summary>Whether it is clearly below 0.</summary>
     public bool IsNegative(SignificanceLevel chance) => IsReal(chance) && Value < -LeastDifference / 2;
@@ -65,8 +65,8 @@ public readonly record struct Correlation(double Patients, double Weighted)
         if (Patients == 0 || !others.IsReal(chance))
             return false;
         var aligned = Math.Sign(others.Value) * Value;
-        var leastOfOthers = Math.Abs(others.Value) - chance.ErrorsOfEach * others.Error;
-        return aligned + chance.ErrorsOfEach * Error < Remnant * leastOfOthers
+        var leastOfOthers = Math.Abs(others.Value) - chance.JointCriticalZ * others.Error;
+        return aligned + chance.JointCriticalZ * Error < Remnant * leastOfOthers
             && Math.Abs(others.Value) - aligned > LeastDifference;
     }
 

@@ -23,7 +23,7 @@ internal readonly record struct EarlyEvents(double Observed, double Expected, do
 
     /// <summary>Whether chance cannot explain the difference. The root of a count has an error of one half.</summary>
     public bool IsReal(SignificanceLevel chance) =>
-        Math.Abs(Math.Sqrt(Observed) - Math.Sqrt(Expected)) > chance.Errors * Math.Sqrt(1 + Expected / OfOthers) / 2;
+        Math.Abs(Math.Sqrt(Observed) - Math.Sqrt(Expected)) > chance.CriticalZ * Math.Sqrt(1 + Expected / OfOthers) / 2;
 }
 
 /// <summary>The sums of the times of survival, at one hospital or at several.</summary>

@@ -86,7 +86,7 @@ internal sealed class LevelShares
         var error = Math.Sqrt(cells.Sum(count => 1 / count));
         var distance = Math.Abs(own - others);
         var distanceIfSwapped = Math.Abs(own + others);
-        return distance > Math.Max(LeastSwap, chance.Errors * error) && distanceIfSwapped < Remnant * distance;
+        return distance > Math.Max(LeastSwap, chance.CriticalZ * error) && distanceIfSwapped < Remnant * distance;
     }
 
     private sealed record Level(string Name, Proportion Own, Proportion Others)

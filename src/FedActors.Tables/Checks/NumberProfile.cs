@@ -97,7 +97,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     {
         if (!CanCompare(own, others) || IsWithMajority(own, others))
             return false;
-        return Math.Abs(own.Mean - others.Mean) > Math.Max(others.Deviation, chance.Errors * FindError(own, others));
+        return Math.Abs(own.Mean - others.Mean) > Math.Max(others.Deviation, chance.CriticalZ * FindError(own, others));
     }
 
     // One large faulty hospital can be most of the others. Their values then spread widely, and this hospital lies
@@ -137,7 +137,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     private static bool HasOtherSize(PowerSums own, PowerSums others, SignificanceLevel chance)
     {
         var distance = Math.Abs(own.Mean - others.Mean);
-        if (!CanCompare(own, others) || distance <= chance.Errors * FindError(own, others))
+        if (!CanCompare(own, others) || distance <= chance.CriticalZ * FindError(own, others))
             return false;
         var excess = Math.Max(0, others.Deviation * others.Deviation - own.Deviation * own.Deviation);
         var unlike = distance * distance / (distance * distance + excess);

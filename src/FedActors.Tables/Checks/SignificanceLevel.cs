@@ -2,7 +2,7 @@ using FedActors.Protocol.Numerics;
 
 namespace FedActors.Tables.Checks;
 
-/// <summary>So many patients of a total have something.</summary>
+/// <summary>The number of patients with some property, out of a total.</summary>
 public readonly record struct Proportion(double Count, double Total)
 {
     private const int Few = 10;
@@ -25,41 +25,45 @@ public readonly record struct Proportion(double Count, double Total)
     };
 }
 
-/// <summary>Decides whether chance can explain a difference. A job with more comparisons needs more evidence, so that
-/// chance makes fewer than one finding in a hundred jobs. Only hospitals use this class.</summary>
+/// <summary>The significance level of the data checks, with a Bonferroni correction over hospitals and columns. So
+/// fewer than one job in a hundred has a false finding. Only hospitals use this class.</summary>
 /// <param name="comparisons">Hospitals times columns.</param>
 public sealed class SignificanceLevel(double comparisons)
 {
-    // Minus the logarithm of the largest chance that counts as no chance.
-    private readonly double _surprise = Math.Max(9, Math.Log(200 * comparisons));
+    // The family-wise error rate is 1/200 for each tail. The alpha of one comparison is at most exp(-9).
+    private const double InverseFamilyWiseAlpha = 200;
+    private const double MinNegativeLogAlpha = 9;
 
-    /// <summary>The standard errors that a difference needs: 4.2, or more.</summary>
-    public double Errors => Math.Sqrt(2 * _surprise);
+    private readonly double _negativeLogAlpha =
+        Math.Max(MinNegativeLogAlpha, Math.Log(InverseFamilyWiseAlpha * comparisons));
 
-    /// <summary>The standard errors for each of two figures, if both must lie beyond a limit.</summary>
-    public double ErrorsOfEach => Errors / Math.Sqrt(2);
+    /// <summary>The critical z value, from the bound P(Z > z) ≤ exp(-z²/2). At least 4.2.</summary>
+    public double CriticalZ => Math.Sqrt(2 * _negativeLogAlpha);
 
-    // The root of a count has a standard error of at most one half.
-    private double Margin => ErrorsOfEach / 2;
+    /// <summary>The critical z value for each of two estimates, if both must exceed it.</summary>
+    public double JointCriticalZ => CriticalZ / Math.Sqrt(2);
 
-    /// <summary>The least that the true share can be.</summary>
+    // The square root of a count has a standard error of at most one half.
+    private double Margin => JointCriticalZ / 2;
+
+    /// <summary>The lower confidence bound of a proportion.</summary>
     public double BoundBelow(Proportion share) =>
         Math.Pow(Math.Max(0, Math.Sqrt(share.Count) - Margin), 2) / Math.Max(1, share.Total);
 
-    /// <summary>The most that the true share can be.</summary>
+    /// <summary>The upper confidence bound of a proportion.</summary>
     public double BoundAbove(Proportion share) =>
         Math.Pow(Math.Sqrt(share.Count + 1) + Margin, 2) / Math.Max(1, share.Total);
 
-    /// <summary>Whether none of this hospital's patients has something, although some should, judging by the others.
+    /// <summary>Whether this hospital has a count of zero that is significant, given the other hospitals' proportion.
     /// </summary>
     public bool IsAbsent(Proportion own, Proportion others)
     {
         if (own.Count > 0 || own.Total == 0 || others.Count == 0)
             return false;
-        // Both powers bound the chance that a random deal gives this hospital none (hypergeometric distribution).
+        // Each of the two terms bounds the hypergeometric probability of a count of zero.
         var all = own.Total + others.Total;
-        var surprise = Math.Max(
+        var negativeLogP = Math.Max(
             -others.Count * Math.Log(1 - own.Total / all), -own.Total * Math.Log(1 - others.Count / all));
-        return surprise > _surprise;
+        return negativeLogP > _negativeLogAlpha;
     }
 }
