@@ -28,18 +28,18 @@ internal static class AdaptCommand
                 + "cross-validation, and recommends one. Needs no hub, and sends nothing.",
             "fedactors adapt out/leukaemia --data our-patients.csv --out out/ours")
         { result, data, query, output };
-        command.SetAction((parsed, cancel) =>
+        command.SetAction((parsed, cancellationToken) =>
         {
             var origin = parsed.GetValue(result)!;
             var path = parsed.GetValue(output)!;
             var model = ReadModel(origin);
-            var folder = new AdaptedFolder(path);
+            var folder = new AdaptationFolder(path);
             var files = parsed.GetValue(data) ?? [];
             var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
-            var patients = new NewPatients(model, source, files, readsTarget: true, cancel);
+            var patients = new TablePredictor(model, source, files, readsTarget: true, cancellationToken);
             terminal.Notes(patients.Notes);
 
-            var adaptation = Adapter.Adapt(model, patients.Table);
+            var adaptation = ModelAdapter.Adapt(model, patients.Table);
             folder.Write(adaptation);
             var summary = adaptation.Summary;
             terminal.Notes(summary.Notes);
@@ -49,7 +49,7 @@ internal static class AdaptCommand
                 RecommendedModel.Adapted => path,
                 _ => folder.Own,
             };
-            terminal.Answer(parsed.GetValue(json), AdaptedFolder.Describe(summary),
+            terminal.Answer(parsed.GetValue(json), AdaptationFolder.Describe(summary),
                 () => Print(terminal.Output, summary, recommended, folder));
             return Task.CompletedTask;
         });
@@ -70,7 +70,8 @@ internal static class AdaptCommand
                 + "numbers: see docs/images.md."));
     }
 
-    private static void Print(IAnsiConsole console, AdaptationSummary summary, string recommended, AdaptedFolder folder)
+    private static void Print(
+        IAnsiConsole console, AdaptationSummary summary, string recommended, AdaptationFolder folder)
     {
         var text = AdaptationText.WriteTable(summary);
         console.WriteLine($"{text.Title}:");

@@ -8,7 +8,7 @@ namespace FedActors.Cli;
 
 /// <summary>Simulates a job. Tests replace <c>SimulationRun.RunAsync</c>.</summary>
 internal delegate Task<RunOutcome> Simulate(
-    JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellation);
+    JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellationToken);
 
 /// <summary>The commands of <c>fedactors</c>.</summary>
 internal sealed class AllCommands
@@ -66,6 +66,6 @@ internal sealed class AllCommands
     public RootCommand Root { get; }
 
     /// <inheritdoc cref="CommandShell.RunAsync"/>
-    public Task<int> RunAsync(IReadOnlyList<string> args, CancellationToken cancellation = default) =>
-        _shell.RunAsync(args, cancellation);
+    public Task<int> RunAsync(IReadOnlyList<string> args, CancellationToken cancellationToken = default) =>
+        _shell.RunAsync(args, cancellationToken);
 }

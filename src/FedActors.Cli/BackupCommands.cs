@@ -61,7 +61,7 @@ internal static class BackupCommands
         return command;
     }
 
-    private static string NameFile(NodePlan node, DateTimeOffset now) =>
+    private static string NameFile(NodeOptions node, DateTimeOffset now) =>
         $"{new IdentityFolder(node.Identity).ReadOwner().Name}-{now:yyyyMMdd-HHmmss}.backup";
 
     private static void Show(Terminal terminal, bool isJson, RestoreReport report)
@@ -71,7 +71,7 @@ internal static class BackupCommands
         terminal.Notes(report.Notes);
         var document = new { backup.Owner.Name, backup.TakenAt, report.LedgerRecord, report.Notes, NextSteps = steps };
         terminal.Answer(isJson, document, $"{backup.Owner.Name} is restored from its backup of {backup.TakenAt:u}. "
-            + $"Next:\n{string.Join('\n', steps.Select((step, place) => $"{place + 1}. {step}"))}");
+            + $"Next:\n{string.Join('\n', steps.Select((step, index) => $"{index + 1}. {step}"))}");
     }
 
     private static IEnumerable<string> ListHubSteps(RestoreReport report)

@@ -31,7 +31,7 @@ internal static class ComparisonText
             console.WriteLine(untested);
         else
             PrintTable(console, summary, outcome.Words);
-        foreach (var line in RunRemarks.List(outcome))
+        foreach (var line in RunNotes.List(outcome))
             console.WriteLine(line);
         console.WriteLine();
         if (summary.Unseen is { } unseen)
@@ -56,7 +56,7 @@ internal static class ComparisonText
     }
 
     /// <param name="summary">Its federated model has metrics.</param>
-    public static void PrintTable(IAnsiConsole console, RunSummary summary, CaseWords words)
+    public static void PrintTable(IAnsiConsole console, RunSummary summary, CaseNouns words)
     {
         var outcomeKind = summary.Federated.Outcome;
         var columns = ComparisonColumns.Of(summary.Federated, words, summary.Test);
@@ -83,7 +83,7 @@ internal static class ComparisonText
         if (summary.IsCompared)
             AddRow(table, "All data pooled in one place", summary.Pooled);
         console.Write(table);
-        if (NoiseVerdict.Describe(summary) is { } verdict)
+        if (PrivacyCostVerdict.Describe(summary) is { } verdict)
             console.WriteLine(verdict);
 
         void AddRow(Table table, string name, Metrics figures, Style? style = null) =>

@@ -61,7 +61,7 @@ internal static class ConfigCommands
         return command;
     }
 
-    private static void Print(TextWriter output, IReadOnlyList<Finding> findings, bool isReady)
+    private static void Print(TextWriter output, IReadOnlyList<DoctorFinding> findings, bool isReady)
     {
         var width = findings.Max(finding => finding.Check.Length);
         foreach (var finding in findings)

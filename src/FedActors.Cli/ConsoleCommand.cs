@@ -29,23 +29,23 @@ internal static class ConsoleCommand
             config, officer, port,
         };
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             if (parsed.GetValue(config) is { } file)
             {
-                var link = OfficerLink.Issue(ReadHospital(file), parsed.GetValue(officer)!, terminal.Clock);
+                var link = OfficerLoginLink.Issue(ReadHospital(file), parsed.GetValue(officer)!, terminal.Clock);
                 terminal.Answer(parsed.GetValue(json), new { Link = link }, $"{link}");
                 terminal.Notes([$"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes."]);
                 return;
             }
-            var user = new ConsoleUser(await hub.ConnectAsync(parsed, terminal, cancel));
-            await using var console = await OpenConsole.StartAsync(user, parsed.GetValue(port), terminal.Clock);
+            var user = new ConsoleUser(await hub.ConnectAsync(parsed, terminal, cancellationToken));
+            await using var console = await RunningConsole.StartAsync(user, parsed.GetValue(port), terminal.Clock);
             terminal.Notes(["Open the link in your browser. It works once. Enter prints a new one, and Ctrl+C ends."]);
             await ServeAsync(() =>
             {
                 var link = console.IssueLink();
                 terminal.Answer(parsed.GetValue(json), new { Link = link }, $"{link}");
-            }, cancel);
+            }, cancellationToken);
         });
         return command;
     }
@@ -60,17 +60,17 @@ internal static class ConsoleCommand
     }
 
     /// <summary>Calls <paramref name="printLinks"/> now, and after each Enter. Returns after Ctrl+C.</summary>
-    public static async Task ServeAsync(Action printLinks, CancellationToken cancel)
+    public static async Task ServeAsync(Action printLinks, CancellationToken cancellationToken)
     {
         printLinks();
         var keys = new Thread(() =>
         {
-            while (Console.In.ReadLine() is not null && !cancel.IsCancellationRequested)
+            while (Console.In.ReadLine() is not null && !cancellationToken.IsCancellationRequested)
                 printLinks();
         });
         keys.IsBackground = true;
         if (!Console.IsInputRedirected)
             keys.Start();
-        await Task.Delay(Timeout.Infinite, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -43,24 +43,24 @@ internal static class DataCommands
         {
             files, query, write, target, time,
         };
-        command.SetAction((parsed, cancel) =>
+        command.SetAction((parsed, cancellationToken) =>
         {
             if (parsed.GetValue(write) is null && (parsed.GetValue(target) ?? parsed.GetValue(time)) is not null)
                 throw new FaultException(new Fault(InputFaults.Usage,
                     "--target and --time have no effect without --write.", "command line", "Add --write JOB.conf."));
-            var survey = new TableSurvey(parsed.GetValue(files) ?? [], parsed.GetValue(query), cancel);
-            if (survey.MarksNotice is { } notice)
+            var profile = new TableProfile(parsed.GetValue(files) ?? [], parsed.GetValue(query), cancellationToken);
+            if (profile.MarksNotice is { } notice)
                 terminal.ProgressText.WriteLine(notice);
-            var table = survey.Table;
+            var table = profile.Table;
             terminal.Notes(table.Notes);
-            var profiles = survey.ListProfiles();
+            var profiles = profile.ListProfiles();
             // The table helps a person to answer the draft's questions. JSON has one document: the table or a fault.
             if (!parsed.GetValue(json))
                 Print(terminal.Output, table.Rows, profiles);
             if (parsed.GetValue(write) is { } path)
             {
                 var outcome = TargetDraft.Read(table, parsed.GetValue(target), parsed.GetValue(time));
-                JobDraft.Write(path, survey, outcome, terminal.ToProgress());
+                JobDraft.Write(path, profile, outcome, terminal.ToProgress());
             }
             terminal.Answer(parsed.GetValue(json), new { table.Rows, Columns = profiles }, () => { });
             return Task.FromResult((int)ExitCode.Done);
@@ -100,7 +100,7 @@ internal static class DataCommands
             + "the probability, the number, the class, or the risk until the last of the model's times.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
         { result, data, query, output, report };
-        command.SetAction((parsed, cancel) =>
+        command.SetAction((parsed, cancellationToken) =>
         {
             var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
             var given = parsed.GetValue(data) ?? [];
@@ -113,11 +113,11 @@ internal static class DataCommands
             var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
             if (model.Facts.Network is not null)
                 source = source with { Folders = ListFolders(images, files) };
-            var patients = new NewPatients(model, source, files, readsTarget: page is not null, cancel);
+            var patients = new TablePredictor(model, source, files, readsTarget: page is not null, cancellationToken);
             if (page is not null)
             {
                 var html = ImagePage.Render(
-                    model, patients.Table, patients.Numbers, ListFolders(images, files), cancel);
+                    model, patients.Table, patients.Numbers, ListFolders(images, files), cancellationToken);
                 using (var file = OutputFile.Create(page))
                     file.Write(html);
                 terminal.ProgressText.WriteLine($"Report: {page}");
@@ -149,7 +149,7 @@ internal static class DataCommands
         return $"The probabilities of all pixels are in {path}.";
     }
 
-    private static string Document(TrainedModel model, NewPatients patients)
+    private static string Document(TrainedModel model, TablePredictor patients)
     {
         var classes = model.Facts.Outcome == OutcomeKind.Class ? model.Facts.Classes.ToArray() : null;
         return JsonSerializer.Serialize(new

@@ -27,15 +27,16 @@ internal static class DemoCommand
             "Starts a federation of five hospitals on this machine, until Ctrl+C. You approve a study in your browser, "
                 + "watch the training, and see what has left your hospital.",
             "fedactors demo") { output, cluster };
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             try
             {
                 await RunAsync(
-                    parsed.GetValue(output)!, parsed.GetValue(cluster), terminal, parsed.GetValue(json), cancel);
+                    parsed.GetValue(output)!, parsed.GetValue(cluster), terminal, parsed.GetValue(json),
+                    cancellationToken);
             }
             // Ctrl+C reaches the nodes too. Their end is then no failure.
-            catch (Exception e) when (cancel.IsCancellationRequested
+            catch (Exception e) when (cancellationToken.IsCancellationRequested
                 && e is OperationCanceledException or FaultException)
             {
             }
@@ -45,28 +46,28 @@ internal static class DemoCommand
     }
 
     private static async Task RunAsync(
-        string path, bool isCluster, Terminal terminal, bool isJson, CancellationToken cancel)
+        string path, bool isCluster, Terminal terminal, bool isJson, CancellationToken cancellationToken)
     {
         using var folder = RehearsalFolder.Open(path);
         var options = new SimulationOptions(
             Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
-        var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
+        var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancellationToken);
         await using var rehearsal = new Rehearsal(PlanStudy(job), path, port: 0, terminal.ToProgress())
         {
             IsCluster = isCluster,
         };
-        await rehearsal.LeaveApprovalAsync(Visited, cancel);
-        var user = new ConsoleUser(await rehearsal.ConnectAsync(cancel));
-        await using var console = await OpenConsole.StartAsync(user, port: 0, terminal.Clock);
+        await rehearsal.LeaveApprovalAsync(Visited, cancellationToken);
+        var user = new ConsoleUser(await rehearsal.ConnectAsync(cancellationToken));
+        await using var console = await RunningConsole.StartAsync(user, port: 0, terminal.Clock);
         var node = HospitalNode.Read(rehearsal.LocateNodeFile(Visited));
         var serving = ConsoleCommand.ServeAsync(() =>
         {
-            var hospital = OfficerLink.Issue(node, "visitor", terminal.Clock);
+            var hospital = OfficerLoginLink.Issue(node, "visitor", terminal.Clock);
             var federation = console.IssueLink();
             var document = new { Hospital = hospital, Federation = federation, Nodes = rehearsal.ListNodes() };
             var text = Explain(hospital, federation);
             terminal.Answer(isJson, document, isCluster ? ExplainCluster(rehearsal, text) : text);
-        }, cancel);
+        }, cancellationToken);
         await rehearsal.SuperviseAsync(serving);
     }
 

@@ -86,7 +86,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
         terminal.Answer(parsed.GetValue(json), new { Findings = findings.ToList() }, text);
     }
 
-    private static Passage Describe(Entry entry, string config)
+    private static PageSection Describe(Entry entry, string config)
     {
         var (study, finding) = entry;
         List<string> paragraphs =
@@ -104,7 +104,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
             paragraphs.Add("If the data are wrong, correct the query, and renew the study. If they are right:");
             paragraphs.Add($"fedactors findings check {target} --reason TEXT");
         }
-        return new Passage($"Study {study}: {Passage.Clean(finding.Subject)}", paragraphs);
+        return new PageSection($"Study {study}: {PageSection.Clean(finding.Subject)}", paragraphs);
     }
 
     // For a shell.
@@ -115,5 +115,5 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
         return $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
     }
 
-    private sealed record Entry(string Study, KeptFinding Finding);
+    private sealed record Entry(string Study, StoredFinding Finding);
 }

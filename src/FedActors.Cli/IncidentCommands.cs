@@ -8,8 +8,9 @@ using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 
-/// <summary><c>fedactors incidents</c>: shows a data officer why jobs with noise have stopped, and lets them continue.
-/// It also shows steered fits.</summary>
+/// <summary><c>fedactors incidents</c>: shows a data officer why jobs with differential privacy have stopped, and lets
+/// them continue.
+/// It also shows manipulated fits.</summary>
 internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
 {
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
@@ -75,7 +76,7 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
 
     private static string Describe(IncidentLog log, string config)
     {
-        Passage[] sections =
+        PageSection[] sections =
         [
             .. log.Open.Select(incident => DescribeOpen(incident, config)),
             new("Acknowledged incidents", log.All.Except(log.Open).Select(incident => incident.Summarise())),
@@ -92,11 +93,11 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
         return string.Join("\n\n", shown.Prepend(state));
     }
 
-    private static Passage DescribeOpen(Incident incident, string config)
+    private static PageSection DescribeOpen(Incident incident, string config)
     {
         var target = $"{incident.Study} --config {config}";
         var job = incident.Failures[^1].GetShortName();
-        return new Passage($"Incident {incident.Number} waits for you",
+        return new PageSection($"Incident {incident.Number} waits for you",
         [
             incident.Describe(),
             incident.Risk,

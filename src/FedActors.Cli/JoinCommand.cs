@@ -26,7 +26,7 @@ internal static class JoinCommand
             "A hospital's proxy, such as http://proxy.example.org:3128. Default: the variable HTTPS_PROXY.");
         var access = WithDefault("--maximum-access", "LEVEL",
             "The highest access level in a hospital's new policy: private, planned or trusted.",
-            EnumText.Of(StudyAccess.UsualMaximum));
+            EnumText.Of(StudyAccess.DefaultMaximum));
         access.AcceptOnlyFromAmong([.. Enum.GetValues<AccessLevel>().Select(level => EnumText.Of(level))]);
         var wait = Switch("--wait",
             "Waits for the admission. Otherwise the node, or a person's next command, completes it.");
@@ -37,10 +37,10 @@ internal static class JoinCommand
                 + "and a hospital its policy and ledger. The command can be repeated.",
             "fedactors join berlin.invite --dir /var/lib/fedactors")
         { file, site, identity, proxy, access, wait, passphrase };
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var invitation = InvitationFile.Read(parsed.GetValue(file)!);
-            var proxyPlan = terminal.ToProxy() with { Address = ParseProxy(parsed.GetValue(proxy)) };
+            var options = terminal.ToProxy() with { Address = ParseProxy(parsed.GetValue(proxy)) };
             var files = new SiteFiles(parsed.GetValue(site)!) { MaximumAccess = parsed.GetValue(access)! };
             if (parsed.GetResult(access) is { Implicit: false })
                 RequireLevel(files, invitation);
@@ -49,7 +49,7 @@ internal static class JoinCommand
             // At a node, the variable is meant for backups.
             var isPerson = !Enrolment.IsNode(invitation);
             var wantsPassphrase = parsed.GetValue(passphrase) || isPerson && Passphrase.IsInEnvironment(terminal);
-            var enrolment = new Enrolment(invitation, folder, proxyPlan, terminal.ToProgress())
+            var enrolment = new Enrolment(invitation, folder, options, terminal.ToProgress())
             {
                 ChoosePassphrase = wantsPassphrase ? () => Passphrase.Choose(terminal) : null,
             };
@@ -57,20 +57,20 @@ internal static class JoinCommand
                 PrivacyLedgerFile.CreateWithKey(
                     files.Ledger, PolicyFile.Read(files.Policy), terminal.Clock.GetUtcNow()));
             var code = enrolment.Code;
-            var progress = await enrolment.AskAsync(cancel);
+            var progress = await enrolment.AskAsync(cancellationToken);
             if (parsed.GetValue(wait) && progress != EnrolmentStage.Admitted)
             {
-                await enrolment.WaitAsync(cancel);
+                await enrolment.WaitAsync(cancellationToken);
                 progress = EnrolmentStage.Admitted;
             }
 
             var document = new
             {
                 invitation.Name,
-                Role = Names.Of(invitation.Role),
+                Role = EnumNames.Of(invitation.Role),
                 Code = code,
                 Fingerprint = $"{enrolment.Fingerprint}",
-                State = Names.Of(progress),
+                State = EnumNames.Of(progress),
                 Identity = folder.Location,
                 Request = folder.RequestFile,
                 Config = Enrolment.IsNode(invitation) ? files.NodeFile : null,
@@ -104,7 +104,7 @@ internal static class JoinCommand
     {
         if (!Enrolment.IsNode(invitation) && terminal.Variable(HubEndpoint.IdentityVariable) is { Length: > 0 } named)
             return named;
-        return Path.Combine(site, IdentityFolder.UsualName);
+        return Path.Combine(site, IdentityFolder.DefaultName);
     }
 
     private static Uri? ParseProxy(string? text)
@@ -119,7 +119,7 @@ internal static class JoinCommand
 
     private static string DescribeProgress(EnrolmentStage progress, InvitationFile invitation, IdentityFolder folder)
     {
-        var member = $"'{invitation.Name}' ({Names.Of(invitation.Role)})";
+        var member = $"'{invitation.Name}' ({EnumNames.Of(invitation.Role)})";
         if (progress == EnrolmentStage.Admitted)
             return $"{member} is a member of {invitation.Federation}.";
         if (progress == EnrolmentStage.Waiting)
@@ -137,7 +137,7 @@ internal static class JoinCommand
         {
             Role.Hub => $"""
                 Then carry the members file back, and run:
-                  fedactors members import {MembersFile.UsualName} --identity {folder.Location}
+                  fedactors members import {MembersFile.DefaultName} --identity {folder.Location}
                   {start}
                 """,
             Role.Hospital => $"""

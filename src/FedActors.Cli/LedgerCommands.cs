@@ -36,7 +36,7 @@ internal static class LedgerCommands
         command.SetAction(parsed =>
         {
             var rules = PolicyFile.Read(parsed.GetValue(policy)!);
-            var created = new LedgerCare(parsed.GetValue(ledger)!).Create(rules, terminal.Clock.GetUtcNow());
+            var created = new LedgerMaintenance(parsed.GetValue(ledger)!).Create(rules, terminal.Clock.GetUtcNow());
             Show(terminal, parsed.GetValue(json), created, null);
         });
         return command;
@@ -54,7 +54,7 @@ internal static class LedgerCommands
         command.SetAction(parsed =>
         {
             var path = parsed.GetValue(file)!;
-            LedgerCare.CreateHoldoutKey(path);
+            LedgerMaintenance.CreateHoldoutKey(path);
             terminal.OutputText.WriteLine($"The holdout key is in {path}. Back up this file together with the ledger.");
         });
         return command;
@@ -71,16 +71,16 @@ internal static class LedgerCommands
                 + "Without --ledger, shows the privacy guarantee of each job at a hub.",
             "fedactors privacy status --ledger stroke-unit.ledger") { ledger, policy };
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             if (parsed.GetValue(ledger) is not { } path)
             {
-                using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+                using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
                 return await OperatorCommands.RunAsync(
-                    new OperatorRequest.ShowPrivacy(), endpoint, terminal, parsed.GetValue(json), cancel);
+                    new OperatorRequest.ShowPrivacy(), endpoint, terminal, parsed.GetValue(json), cancellationToken);
             }
             var rules = parsed.GetValue(policy) is { } file ? PolicyFile.Read(file) : null;
-            var (read, refusal) = new LedgerCare(path).Read(rules);
+            var (read, refusal) = new LedgerMaintenance(path).Read(rules);
             Show(terminal, parsed.GetValue(json), read, rules?.Lifetime, refusal);
             var fault = refusal?.ToFault(path);
             if (fault is not null && !parsed.GetValue(json))
@@ -118,7 +118,7 @@ internal static class LedgerCommands
             var path = parsed.GetValue(ledger)!;
             var known = parsed.GetValue(witness) is { } text ? HeadOf(text) : (LedgerHead?)null;
             var charge = new PrivacyBudget(parsed.GetValue(epsilon), parsed.GetValue(delta));
-            if (!(charge.Epsilon is >= 0 and <= PrivacyRange.LargestEpsilon && charge.Delta is >= 0 and < 1))
+            if (!(charge.Epsilon is >= 0 and <= PrivacyRange.MaxEpsilon && charge.Delta is >= 0 and < 1))
                 throw new FaultException(new Fault(InputFaults.Usage, "The extra charge is out of range. Epsilon and "
                     + "delta must be at least 0, and delta must be below 1.",
                     "command line", "Correct --epsilon and --delta."));
@@ -128,8 +128,8 @@ internal static class LedgerCommands
                         "command line", "Use 1 to 1,000 characters."));
             var correction = new LedgerCorrection(
                 parsed.GetValue(who)!, parsed.GetValue(why)!, known, parsed.GetValue(shared), charge);
-            var mended = new LedgerCare(path).Reconcile(correction, terminal.Clock.GetUtcNow());
-            Show(terminal, parsed.GetValue(json), mended, null);
+            var repaired = new LedgerMaintenance(path).Reconcile(correction, terminal.Clock.GetUtcNow());
+            Show(terminal, parsed.GetValue(json), repaired, null);
         });
         return command;
     }
@@ -218,7 +218,8 @@ internal static class LedgerCommands
             var cost = grant switch
             {
                 { Counts: false } => "given back",
-                { Terms.Release: DpEvent.DeclaredGaussian } => $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})",
+                { Terms.Release: DpEvent.DeclaredGaussian } =>
+                    $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})",
                 _ => $"{grant.Terms.Cost}",
             };
             var closed = grant.IsClosed ? ", closed" : "";

@@ -21,13 +21,13 @@ internal static class MembersCommands
 
     /// <summary>The option <c>--identity</c> of a command that needs no hub.</summary>
     public static Option<string?> CreateFolderOption() => Optional<string?>("--identity", "DIR",
-        $"The identity folder. Default: {HubEndpoint.IdentityVariable}, or '{IdentityFolder.UsualName}'.");
+        $"The identity folder. Default: {HubEndpoint.IdentityVariable}, or '{IdentityFolder.DefaultName}'.");
 
     /// <param name="option">The value of <see cref="CreateFolderOption"/>.</param>
     public static string ChooseFolder(string? option, Terminal terminal)
     {
         var named = option ?? terminal.Variable(HubEndpoint.IdentityVariable);
-        return string.IsNullOrEmpty(named) ? IdentityFolder.UsualName : named;
+        return string.IsNullOrEmpty(named) ? IdentityFolder.DefaultName : named;
     }
 
     private static CommandWithExample Pull(Terminal terminal, Option<bool> json)
@@ -41,11 +41,11 @@ internal static class MembersCommands
             "Writes the requests to join into a file for the office.", "fedactors members pull requests.json")
         { file };
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var path = parsed.GetValue(file)!;
-            var names = await MembersCourier.PullAsync(endpoint, path, cancel);
+            var names = await MembersFileTransfer.PullAsync(endpoint, path, cancellationToken);
             var text = names.Count == 0
                 ? $"No request waits for the office. {path} has an empty list."
                 : $"{path} has the requests of {string.Join(", ", names)}. Carry it to the office.";
@@ -65,7 +65,7 @@ internal static class MembersCommands
         command.SetAction(parsed =>
         {
             var folder = new IdentityFolder(ChooseFolder(parsed.GetValue(identity), terminal));
-            var members = MembersCourier.Import(parsed.GetValue(file)!, folder, terminal.ToProgress());
+            var members = MembersFileTransfer.Import(parsed.GetValue(file)!, folder, terminal.ToProgress());
             var name = folder.ReadOwner().Name;
             terminal.Answer(parsed.GetValue(json), new { Name = name, members.Version },
                 $"'{name}' now has the members file of version {members.Version}.");

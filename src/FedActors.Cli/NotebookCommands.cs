@@ -28,7 +28,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private delegate Task<object> Answer(NotebookRequest request, ParseResult parsed, CancellationToken cancel);
+    private delegate Task<object> Answer(
+        NotebookRequest request, ParseResult parsed, CancellationToken cancellationToken);
 
     private ProgressLog Progress => terminal.ToProgress() with { IsBrief = true };
 
@@ -42,11 +43,11 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         var command = new CommandWithExample("serve",
             "Runs the commands that a package pipes to it, until the package ends.", "fedactors notebook serve");
-        command.SetAction(async (_, cancel) =>
+        command.SetAction(async (_, cancellationToken) =>
         {
             var pipes = new NotebookPipes(Console.OpenStandardInput(), Console.OpenStandardOutput());
             using var server = new NotebookServer(terminal, simulate, pipes);
-            await server.RunAsync(cancel);
+            await server.RunAsync(cancellationToken);
         });
         return command;
     }
@@ -55,14 +56,15 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         var command = Begin("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancel) =>
+        return Serve(command, async (request, parsed, cancellationToken) =>
         {
             if (request.Study is null)
-                return Describe(await SimulateAsync(request, cancel));
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+                return Describe(await SimulateAsync(request, cancellationToken));
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var study = new NotebookStudy(endpoint, Progress);
-            var job = await study.SubmitAsync(request, cancel);
-            return Describe(await ResearcherCommands.WaitAsync(job.Job, study.FetchAsync(job, request, cancel)));
+            var job = await study.SubmitAsync(request, cancellationToken);
+            return Describe(
+                await ResearcherCommands.WaitAsync(job.Job, study.FetchAsync(job, request, cancellationToken)));
         });
     }
 
@@ -70,10 +72,10 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         var command = Begin("propose", "Proposes or amends a study whose jobs need no files.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancel) =>
+        return Serve(command, async (request, parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            return (await new NotebookStudy(endpoint, Progress).ProposeAsync(request, cancel)).ToJson();
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            return (await new NotebookStudy(endpoint, Progress).ProposeAsync(request, cancellationToken)).ToJson();
         });
     }
 
@@ -81,13 +83,14 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         var command = Begin("write", "Writes the files or the dossier of a study. With a dictionary, it needs no hub.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancel) =>
+        return Serve(command, async (request, parsed, cancellationToken) =>
         {
             if (request.Dictionary is not null)
                 return Write(request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var draft = new StudyDraft(request.Study, endpoint.RequirePerson().Name);
-            var columns = await new NotebookStudy(endpoint, Progress).FetchColumnsAsync(draft.WithoutJobs, cancel);
+            var columns = await new NotebookStudy(endpoint, Progress)
+                .FetchColumnsAsync(draft.WithoutJobs, cancellationToken);
             return Write(request, draft, columns);
         });
     }
@@ -105,12 +108,12 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         var command = Begin("report", "Runs all planned jobs of a study, and answers with their results and faults.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancel) =>
+        return Serve(command, async (request, parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var name = $"{request.Study}";
             var folder = new NotebookStudy(endpoint, Progress).Locate(request, name);
-            var run = new StudyRun(endpoint, Progress).RunAsync(name, folder, cancel);
+            var run = new StudyRun(endpoint, Progress).RunAsync(name, folder, cancellationToken);
             var outcomes = await ResearcherCommands.WaitAsync(name, run);
             return new
             {
@@ -130,16 +133,17 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreatePredict() => Serve(
         Begin("predict", "Applies a regression or a trained model to a data frame."),
-        async (request, _, cancel) => await NotebookPatients.PredictAsync(request, Progress, cancel));
+        async (request, _, cancellationToken) =>
+            await NotebookPatients.PredictAsync(request, Progress, cancellationToken));
 
     private CommandWithExample CreateDictionary()
     {
         var command = Begin("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancel) =>
+        return Serve(command, async (request, parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            return await new NotebookStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            return await new NotebookStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancellationToken);
         });
     }
 
@@ -147,18 +151,18 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         var command = Begin("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
         var hub = new HubOptions(command);
-        return Serve(command, async (request, parsed, cancel) =>
+        return Serve(command, async (request, parsed, cancellationToken) =>
         {
-            var terms = new NotebookTerms(request);
+            var terms = new NotebookNetworkInputs(request);
             if (request.Frame is not null)
-                return terms.Describe(SimulatedFrame.DeclareColumns(terms.Request, cancel));
+                return terms.Describe(SimulatedFrame.DeclareColumns(terms.Request, cancellationToken));
             if (request.Dictionary is not null)
             {
                 var plan = request.Study is null ? null : new StudyDraft(request.Study, person: null).WithoutJobs;
                 return terms.Describe(plan ?? request.ReadVocabulary(), request.ReadDictionary().Entries);
             }
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            return await new NotebookStudy(endpoint, Progress).DescribeAsync(terms, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            return await new NotebookStudy(endpoint, Progress).DescribeAsync(terms, cancellationToken);
         });
     }
 
@@ -170,23 +174,23 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             request.ReadDictionary(), parsed.GetValue(size.Patients), size.NameHospitals(parsed))));
     }
 
-    private Task<NotebookResult> SimulateAsync(NotebookRequest request, CancellationToken cancel) =>
+    private Task<NotebookResult> SimulateAsync(NotebookRequest request, CancellationToken cancellationToken) =>
         SimulatedFrame.RunAsync(request,
             (file, options) =>
-                RoundProgress.WatchAsync(terminal, observer => simulate(file, options, observer, cancel)),
-            Progress, cancel);
+                RoundProgress.WatchAsync(terminal, observer => simulate(file, options, observer, cancellationToken)),
+            Progress, cancellationToken);
 
     private static object Describe(NotebookResult result)
     {
         using var text = new StringWriter();
         var console = Terminal.ConsoleOn(text, plain: true, colours: false);
-        PaperText.Print(console, result.Result, explains: true);
-        PaperText.PrintTables(console, TrainingTables.ListTests(result.Result), explains: true);
+        ResultTablePrinter.Print(console, result.Result, explains: true);
+        ResultTablePrinter.PrintTables(console, TrainingTables.ListTests(result.Result), explains: true);
         if (result.Summary is { Federated.Failed: null } summary)
         {
             console.WriteLine();
             console.WriteLine("The simulation's own test. It has no noise, and hides no small count.");
-            var words = CaseWords.Choose(DataStory.None, result.Result.ModelFacts, result.Result.Label);
+            var words = CaseNouns.Choose(DataDescription.None, result.Result.ModelFacts, result.Result.Label);
             ComparisonText.PrintTable(console, summary, words);
         }
         var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
@@ -200,12 +204,12 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample Serve(CommandWithExample command, Answer answer)
     {
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var file = parsed.GetValue(_request);
             await using var json = file is null ? OpenInput() : File.OpenRead(file);
-            var request = await NotebookRequest.ReadAsync(json, cancel);
-            terminal.Answer(isJson: true, await answer(request, parsed, cancel), text: "");
+            var request = await NotebookRequest.ReadAsync(json, cancellationToken);
+            terminal.Answer(isJson: true, await answer(request, parsed, cancellationToken), text: "");
         });
         return command;
     }

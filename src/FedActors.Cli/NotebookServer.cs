@@ -20,23 +20,23 @@ namespace FedActors.Cli;
 /// the package starts another for its next call.</remarks>
 internal sealed class NotebookServer(Terminal terminal, Simulate simulate, NotebookPipes pipes) : IDisposable
 {
-    private const long MostIdleBytes = 512L << 20;
+    private const long MaxIdleBytes = 512L << 20;
 
     // A long computation may ignore its cancellation.
     private static readonly TimeSpan TimeToStop = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan BetweenParentChecks = TimeSpan.FromSeconds(1);
 
-    private readonly PersonConnection _connection = new();
+    private readonly UserConnection _connection = new();
     private KeyFiles? _keys;
     private string? _passphrase;
     private bool _hasUnfinishedTraining;
 
     /// <summary>Serves calls until the input ends, the parent ends, or the program cannot stay.</summary>
     /// <exception cref="FaultException">The input is no call.</exception>
-    public async Task RunAsync(CancellationToken cancel)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var orphaned = WatchParentAsync(ending.Token);
         var next = ReadCallAsync();
         try
@@ -58,11 +58,11 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
     public void Dispose() => _connection.Dispose();
 
     // Returns whether the program stays.
-    private async Task<bool> AnswerAsync(NotebookPipes.Call call, Task abandoned, CancellationToken cancel)
+    private async Task<bool> AnswerAsync(NotebookPipes.Call call, Task abandoned, CancellationToken cancellationToken)
     {
         pipes.SayBegun();
         using var output = new StringWriter();
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var token = stop.Token;
         var running = Task.Run(() => RunCommandAsync(call, output, token), CancellationToken.None);
         var isStopped = await Task.WhenAny(running, abandoned) != running;
@@ -72,12 +72,13 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
 
         var exitCode = await running;
         var isClean = !isStopped && exitCode != (int)ExitCode.Failed && !_hasUnfinishedTraining;
-        var stays = isClean && !cancel.IsCancellationRequested && Environment.WorkingSet <= MostIdleBytes;
+        var stays = isClean && !cancellationToken.IsCancellationRequested && Environment.WorkingSet <= MaxIdleBytes;
         pipes.Answer(exitCode, output.ToString(), stays);
         return stays;
     }
 
-    private async Task<int> RunCommandAsync(NotebookPipes.Call call, TextWriter output, CancellationToken cancel)
+    private async Task<int> RunCommandAsync(
+        NotebookPipes.Call call, TextWriter output, CancellationToken cancellationToken)
     {
         using var progress = pipes.OpenProgress();
         using var request = new MemoryStream(call.Request);
@@ -94,7 +95,7 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
             _passphrase = call.Passphrase;
             _keys ??= new KeyFiles(() => _passphrase ?? Passphrase.Read(terminal));
             var commands = new AllCommands(new NotebookTerminal(streams, request, _connection, _keys), SimulateAsync);
-            return await commands.RunAsync(call.Arguments, cancel);
+            return await commands.RunAsync(call.Arguments, cancellationToken);
         }
         finally
         {
@@ -107,11 +108,11 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
     }
 
     private async Task<RunOutcome> SimulateAsync(
-        JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellation)
+        JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellationToken)
     {
         // A training computes its baselines on other threads, and waits for them only if it succeeds.
         _hasUnfinishedTraining = file.Trains;
-        var outcome = await simulate(file, options, observer, cancellation);
+        var outcome = await simulate(file, options, observer, cancellationToken);
         _hasUnfinishedTraining = false;
         return outcome;
     }
@@ -135,13 +136,13 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
 
     // The input usually ends with the parent. But a worker that the parent has forked may hold the input open.
     // Windows has no forks. The task also ends with its cancellation.
-    private async Task WatchParentAsync(CancellationToken cancel)
+    private async Task WatchParentAsync(CancellationToken cancellationToken)
     {
         if (OperatingSystem.IsWindows())
-            await Task.Delay(Timeout.InfiniteTimeSpan, cancel);
+            await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         var parent = GetParentId();
         while (GetParentId() == parent)
-            await Task.Delay(BetweenParentChecks, terminal.Clock, cancel);
+            await Task.Delay(BetweenParentChecks, terminal.Clock, cancellationToken);
     }
 
     [DllImport("libc", EntryPoint = "getppid")]

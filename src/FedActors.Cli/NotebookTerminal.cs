@@ -6,7 +6,7 @@ namespace FedActors.Cli;
 /// <summary>The terminal of one call that <see cref="NotebookServer"/> runs.</summary>
 internal sealed record NotebookTerminal : Terminal
 {
-    public NotebookTerminal(Terminal streams, Stream request, PersonConnection connection, KeyFiles keys)
+    public NotebookTerminal(Terminal streams, Stream request, UserConnection connection, KeyFiles keys)
         : base(streams)
     {
         Request = request;
@@ -18,7 +18,7 @@ internal sealed record NotebookTerminal : Terminal
     public Stream Request { get; }
 
     /// <summary>A call gets it from earlier calls.</summary>
-    public PersonConnection Connection { get; }
+    public UserConnection Connection { get; }
 
     /// <summary>Knows the keys that earlier calls have decrypted. A passphrase is slow on purpose.</summary>
     public KeyFiles Keys { get; }

@@ -61,7 +61,7 @@ internal static class OfficeCommands
     {
         var names = new Argument<string[]>("NAME") { Description = "Whom to invite.", Arity = ArgumentArity.OneOrMore };
         var role = Required("--role", "ROLE", "hub, hospital, researcher, operator or auditor.");
-        role.AcceptOnlyFromAmong([.. Enum.GetValues<Role>().Select(Names.Of)]);
+        role.AcceptOnlyFromAmong([.. Enum.GetValues<Role>().Select(EnumNames.Of)]);
         var office = OfficeFolder();
         var output = InvitationFolder();
         var days = Count("--days", "N", "Days until the invitation expires.",
@@ -175,7 +175,7 @@ internal static class OfficeCommands
         return command;
     }
 
-    private static IEnumerable<string> DescribeCatchUp(CatchUpReport report)
+    private static IEnumerable<string> DescribeCatchUp(OfficeRecoveryReport report)
     {
         yield return report.HadMissed
             ? "The office has caught up. Repeat each revocation that it had made after the newest of these files."
@@ -194,7 +194,7 @@ internal static class OfficeCommands
         bool isJson)
     {
         var admitted = verdicts.Where(verdict => verdict.Member is not null)
-            .Select(verdict => new { verdict.Member!.Name, Role = Names.Of(verdict.Member.Role), verdict.Code })
+            .Select(verdict => new { verdict.Member!.Name, Role = EnumNames.Of(verdict.Member.Role), verdict.Code })
             .ToList();
         var refused = verdicts.Where(verdict => verdict.Refusal is not null)
             .Select(verdict => new { Name = verdict.Refusal!.Where, verdict.Code, Fault = verdict.Refusal.Code });
@@ -233,7 +233,7 @@ internal static class OfficeCommands
         private readonly Option<string> _office = OfficeFolder();
 
         private readonly Option<string> _output =
-            WithDefault("--out", "FILE", "The new members file.", MembersFile.UsualName);
+            WithDefault("--out", "FILE", "The new members file.", MembersFile.DefaultName);
 
         private readonly Option<int> _days = Count("--days", "N",
             "Days until the members file and its certificates expire.", CertificateAuthority.FileDays, 1, 3_650);

@@ -154,7 +154,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             WaitingResults = review.Held.Select(job => job.Signed.Job.Terms.Name).ToList(),
         }).ToList();
         var rows = documents.Select(one => (string[])
-            [one.Study, one.Verdict, one.Access, one.Author, Passage.Clean(one.Dataset), one.Snapshot,
+            [one.Study, one.Verdict, one.Access, one.Author, PageSection.Clean(one.Dataset), one.Snapshot,
                 $"{one.Ends:yyyy-MM-dd}",
                 string.Join(", ", one.WaitingJobs.Concat(one.WaitingResults.Select(NameResult)))]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
@@ -180,7 +180,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         }
         var review = Open(config, officer: "").Review(study);
         var text = review.FindText(job);
-        var kept = new KeptResults(review.Node.Data);
+        var kept = new ResultStore(review.Node.Data);
         var result = kept.Find($"{study}.{job}");
         var failure = kept.FindFailure($"{study}.{job}");
         var isHeld = review.Held.Any(held => held.Name == $"{study}.{job}");
@@ -196,14 +196,14 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         terminal.Answer(isJson, document, () =>
         {
             terminal.OutputText.WriteLine(string.Join("\n\n", ApprovalPage.Describe(review, review.Read(job))));
-            if (review.Book.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
+            if (review.StudyLog.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
                 terminal.OutputText.WriteLine(
                     "\nThis job is outdated. It has read patients that you have since replaced.");
             if (failure is not null)
-                terminal.OutputText.WriteLine($"\nA sum has ended the job. {Passage.Clean(failure)}");
+                terminal.OutputText.WriteLine($"\nA sum has ended the job. {PageSection.Clean(failure)}");
             if (result is not null)
                 PrintResult(result, kept.Locate($"{study}.{job}"));
-            if (review.Book.FindJob($"{study}.{job}") is { } asked && review.ExplainWait(asked) is { } why)
+            if (review.StudyLog.FindJob($"{study}.{job}") is { } asked && review.ExplainWait(asked) is { } why)
                 terminal.OutputText.WriteLine($"\nJob {job} of {asked.Signed.Author} waits for you. {why}\n"
                     + $"To approve it: fedactors study approve {study} --config {config} --job {job}");
             if (isHeld)
@@ -216,9 +216,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private void PrintResult(JobResult result, string file)
     {
         terminal.OutputText.WriteLine("\nIts result");
-        PaperText.Print(terminal.Output, result);
+        ResultTablePrinter.Print(terminal.Output, result);
         foreach (var warning in result.Warnings)
-            terminal.OutputText.WriteLine(Passage.Clean($"{warning}"));
+            terminal.OutputText.WriteLine(PageSection.Clean($"{warning}"));
         terminal.OutputText.WriteLine($"The researchers get all of {file}. The console shows it as a report.");
     }
 
@@ -305,7 +305,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     private List<string> Warn(StudyReview review)
     {
-        var warnings = review.ListWarnings().Select(Passage.Clean).ToList();
+        var warnings = review.ListWarnings().Select(PageSection.Clean).ToList();
         terminal.Warn(warnings);
         return warnings;
     }

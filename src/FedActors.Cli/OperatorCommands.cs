@@ -37,7 +37,7 @@ internal static class OperatorCommands
     /// <summary>Runs a command and prints each of its answers as a line or a JSON document.</summary>
     /// <returns>The exit code. It is not 0 if a watched job has failed, so that a script can stop.</returns>
     public static async Task<int> RunAsync(
-        OperatorRequest request, HubEndpoint node, Terminal terminal, bool isJson, CancellationToken cancel)
+        OperatorRequest request, HubEndpoint node, Terminal terminal, bool isJson, CancellationToken cancellationToken)
     {
         var command = OperatorPalette.Find(request);
         var format = command.IsStream ? ResultJson.Compact : ResultJson.Indented;
@@ -45,7 +45,7 @@ internal static class OperatorCommands
         string? mark = null;
         try
         {
-            await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
+            await foreach (var reply in OperatorClient.RunAsync(request, node, cancellationToken))
             {
                 if (reply.Mark != mark)
                     terminal.Mark(mark = reply.Mark);
@@ -72,13 +72,14 @@ internal static class OperatorCommands
             "Writes result.json, report.html, the tables, the model and the hospitals' signatures into this folder.");
         if (command is { Group: "job", Name: "export" })
             made.Add(output);
-        made.SetAction(async (parsed, cancel) =>
+        made.SetAction(async (parsed, cancellationToken) =>
         {
             var request = command.Parse(argument => readers[argument](parsed));
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
-                return await ExportAsync(endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancel);
-            return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+                return await ExportAsync(
+                    endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancellationToken);
+            return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
         });
         return made;
     }
@@ -108,13 +109,14 @@ internal static class OperatorCommands
 
     /// <summary>Does what <c>job export --out</c> does.</summary>
     public static async Task<int> ExportAsync(
-        HubEndpoint node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
+        HubEndpoint node, string job, string folder, Terminal terminal, bool isJson,
+        CancellationToken cancellationToken)
     {
-        var result = await ResultExport.ExportAsync(node, job, folder, terminal.ToProgress(), cancel);
+        var result = await ResultExport.ExportAsync(node, job, folder, terminal.ToProgress(), cancellationToken);
         if (!isJson)
         {
-            PaperText.PrintDropped(terminal.Output, result);
-            PaperText.PrintTables(terminal.Output, result);
+            ResultTablePrinter.PrintDropped(terminal.Output, result);
+            ResultTablePrinter.PrintTables(terminal.Output, result);
         }
         terminal.Warn(result.Warnings);
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };

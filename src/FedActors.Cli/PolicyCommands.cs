@@ -24,14 +24,14 @@ internal static class PolicyCommands
         var job = Optional<string?>("--job", "JOB.conf", "A job's HOCON file. The job gets a study of its own.");
         var ledger = Optional<string?>("--ledger", "FILE",
             "The hospital's privacy ledger. Without this option, the budget counts as unspent.");
-        var question = new JobQuestion();
+        var question = new JobFileOptions();
         var command = new CommandWithExample(
             "test",
             "Checks a study or a job against a policy. Exit code 0: an officer could approve the study, or the "
                 + "hospital would take part in the job. Exit code 2: the policy refuses it.",
             "fedactors policy test --policy policy.conf --job samples/breast-tumour/job.conf")
         { policy, study, job, ledger, question.Data, question.Set };
-        command.SetAction((parsed, cancel) =>
+        command.SetAction((parsed, cancellationToken) =>
         {
             Option[] ofJob = [job, ledger, question.Data, question.Set];
             var isAboutJob = ofJob.Any(option => parsed.GetResult(option) is { Implicit: false });
@@ -41,7 +41,7 @@ internal static class PolicyCommands
             var rules = PolicyFile.Read(parsed.GetValue(policy)!);
             if (parsed.GetValue(study) is { } file)
                 return Task.FromResult((int)TestStudy(rules, file, terminal, parsed.GetValue(json)));
-            var sized = question.Read(parsed, parsed.GetValue(job)!, cancel);
+            var sized = question.Read(parsed, parsed.GetValue(job)!, cancellationToken);
             var plan = sized.Run;
             var test = new PolicyTest(rules, plan)
             {
@@ -65,7 +65,7 @@ internal static class PolicyCommands
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         var access = StudyAccess.Derive(plan, planned, rules.Updates!.MinimumCount);
         var refusal = access.Check(rules.Updates.MaximumAccess);
-        var warnings = planned.SelectMany(job => PolicyTest.ListObjections(rules, job, plan.Hospitals.Length)
+        var warnings = planned.SelectMany(job => PolicyTest.ListRefusals(rules, job, plan.Hospitals.Length)
             .Select(objection => $"The hospital would decline job {job.Job.ShortName}. {objection}")).ToList();
         var document = new
         {

@@ -188,7 +188,8 @@ internal static class PrivacyCommands
                         $"The value is given twice: by --{name} and by a column of the file.",
                         $"{File}: column '{name.Replace('-', '_')}'", "Remove one of them."));
                 else if (columns[name] < 0 && given[name] is null && name != AccountantKey)
-                    faults.Add(new Fault(AnalysisFaults.MissingColumn, $"There is no column '{name.Replace('-', '_')}'.",
+                    faults.Add(
+                        new Fault(AnalysisFaults.MissingColumn, $"There is no column '{name.Replace('-', '_')}'.",
                         $"{File}: line 1", $"Add the column, or set --{name} for all rows."));
             foreach (var name in Header.Intersect(ResultColumns).Where(name => name != AccountantKey))
                 faults.Add(new Fault(InputFaults.DuplicateName,

@@ -22,17 +22,17 @@ internal static class PrivacyPlanCommand
     public static Command Create(Terminal terminal, Option<bool> json)
     {
         var job = new Argument<string>("JOB.conf") { Description = "The job's HOCON file." };
-        var question = new JobQuestion();
+        var question = new JobFileOptions();
         var command = new CommandWithExample(
             "plan",
             "Shows a job's privacy guarantee and its cost: whether the patients suffice, the noise, and the effect "
                 + "of dropouts.",
             "fedactors privacy plan samples/breast-tumour/job.conf --set job.privacy.epsilon=1")
         { job, question.Data, question.Set };
-        command.SetAction((parsed, cancel) =>
+        command.SetAction((parsed, cancellationToken) =>
         {
             var file = parsed.GetValue(job)!;
-            var sized = question.Read(parsed, file, cancel);
+            var sized = question.Read(parsed, file, cancellationToken);
             var plan = sized.Run;
             var size = sized.Size;
             if (plan.Job.Privacy.Mode == PrivacyMode.Off)
@@ -54,7 +54,7 @@ internal static class PrivacyPlanCommand
     private static JsonObject Document(AnalysisRun plan, JobSize? size, PrivacyForecast forecast) => new()
     {
         ["job"] = plan.Job.Name,
-        ["mode"] = Names.Of(plan.Job.Privacy.Mode),
+        ["mode"] = EnumNames.Of(plan.Job.Privacy.Mode),
         ["unit"] = Unit,
         ["neighbours"] = "add or remove",
         ["noiseMultiplier"] = forecast.NoiseMultiplier,
@@ -63,7 +63,7 @@ internal static class PrivacyPlanCommand
         ["samplingRate"] = FindNoise(plan).Privacy.SamplingRate,
         ["rounds"] = CountRounds(plan),
         ["releases"] = FindNoise(plan).Budget.Releases,
-        ["mostSums"] = plan.Limits.MostRounds,
+        ["mostSums"] = plan.Limits.MaxRounds,
         ["stepsPerRound"] = FindNoise(plan).SumsPerRound,
         ["epsilonAfter"] = new JsonArray([.. forecast.Course.Select(point =>
             new JsonObject { ["rounds"] = point.Rounds, ["epsilon"] = point.Epsilon })]),
@@ -71,7 +71,7 @@ internal static class PrivacyPlanCommand
         ["patients"] = size?.Patients,
         ["parameters"] = size?.Parameters,
         ["signalToNoise"] = forecast.SignalToNoise,
-        ["patientsSuffice"] = forecast.Sufficiency is { } verdict ? Names.Of(verdict) : null,
+        ["patientsSuffice"] = forecast.Sufficiency is { } verdict ? EnumNames.Of(verdict) : null,
         ["patientsNeeded"] = forecast.Supply?.Enough ?? (long?)forecast.Need?.Patients,
         ["eventsNeeded"] = (long?)forecast.Need?.Events,
         ["verdict"] = forecast.Verdict,
@@ -98,9 +98,9 @@ internal static class PrivacyPlanCommand
             $"{plan.Job.Name}, {openEnd ?? Plural(CountRounds(plan), "round")} and "
                 + $"{plan.Outline.SpareReleases} spare, "
                 + $"{Plural(FindNoise(plan).SumsPerRound, "noisy sum")} each");
-        if (plan.Limits.MostRounds - CountRounds(plan) is > 0 and var others)
+        if (plan.Limits.MaxRounds - CountRounds(plan) is > 0 and var others)
             Line("other sums", $"at most {others}, within the same epsilon");
-        Line("mode", Names.Of(plan.Job.Privacy.Mode));
+        Line("mode", EnumNames.Of(plan.Job.Privacy.Mode));
         Line("protects", $"{Unit}, added or removed");
         var atLeast = openEnd is null ? "" : "at least ";
         Line("noise",

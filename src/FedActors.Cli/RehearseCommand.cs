@@ -24,7 +24,7 @@ internal static class RehearseCommand
         var set = SetKey();
         var port = Count("--port", "N",
             "The hub's port for hospitals. Its management endpoint takes the next port. 0: choose free ports.",
-            usual: 0, least: 0, most: 65_534);
+            defaultValue: 0, min: 0, max: 65_534);
         var proxy = Optional<string?>("--proxy", "URL",
             "The hospitals reach the hub through this HTTP proxy, for example one that adds a network's delay.");
         var keep = Switch("--keep", "Leave the nodes running after the job, until Ctrl+C.");
@@ -37,14 +37,14 @@ internal static class RehearseCommand
         {
             file, data, output, set, port, proxy, keep, cluster,
         };
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var overrides = SimulateCommand.Overrides(parsed.GetValue(set) ?? [], seed: null, rounds: null);
             var options = new SimulationOptions(
                 parsed.GetValue(file)!, parsed.GetValue(data), parsed.GetValue(output), overrides, Fresh: true);
             try
             {
-                var study = RehearsedStudy.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
+                var study = RehearsedStudy.Load(options, RehearsalMemory.MeasureFreeBytes(), cancellationToken);
                 terminal.Notes(study.Jobs.SelectMany(job => job.Notes).Distinct());
                 var name = study.IsFromFile ? study.Name : study.Setup.Job.ShortName;
                 var path = options.OutDirectory ?? Path.Combine("out", $"{name}.rehearsal");
@@ -55,14 +55,14 @@ internal static class RehearseCommand
                     IsCluster = parsed.GetValue(cluster),
                     StartNode = startNode,
                 };
-                var result = await rehearsal.RunAsync(cancel);
+                var result = await rehearsal.RunAsync(cancellationToken);
                 terminal.Answer(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));
                 if (parsed.GetValue(keep))
-                    await rehearsal.KeepAsync(cancel);
+                    await rehearsal.KeepAsync(cancellationToken);
             }
             // Ctrl+C reaches the nodes too. Their end is then no failure.
             catch (Exception e)
-                when (cancel.IsCancellationRequested && e is OperationCanceledException or FaultException)
+                when (cancellationToken.IsCancellationRequested && e is OperationCanceledException or FaultException)
             {
                 throw new FaultException(new Fault(CommandLineFaults.Interrupted,
                     "The rehearsal was interrupted. All nodes are stopped.", "",

@@ -49,11 +49,11 @@ internal static class ReleaseCommands
 
     private static ReleaseFile OpenRecord(string config, TimeProvider clock)
     {
-        var plan = NodeFile.Read(config);
-        if (plan.Hospital is null)
+        var options = NodeFile.Read(config);
+        if (options.Hospital is null)
             throw new FaultException(new Fault(InputFaults.Usage, "Only a hospital has a release record.", config,
                 "Give the node file of a hospital."));
-        return new ReleaseFile(plan.Data, clock);
+        return new ReleaseFile(options.Data, clock);
     }
 
     private static Digest? ReadLink(string? text)

@@ -44,11 +44,11 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var command = Begin<OperatorRequest.SubmitJob>(_job, _study);
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var reply = await new Researcher(endpoint, terminal.ToProgress())
-                .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancel);
+                .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
             terminal.Mark(reply.Mark);
             terminal.Answer(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
         });
@@ -63,21 +63,22 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
                 + "goes on, and the same command picks it up.",
             "fedactors job run table-1.conf --study heparin --out table-1") { _job, _study, output };
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var folder = parsed.GetValue(output)!;
             new ResultFolder(folder).ProtectSimulation();
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var researcher = new Researcher(endpoint, terminal.ToProgress());
-            var submitted = await researcher.SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancel);
+            var submitted =
+                await researcher.SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
             var job = submitted.Document.Job;
             return await WaitAsync(job, FetchAsync());
 
             async Task<int> FetchAsync()
             {
-                await researcher.AwaitAsync(submitted.Document, cancel);
+                await researcher.AwaitAsync(submitted.Document, cancellationToken);
                 return await OperatorCommands.ExportAsync(
-                    endpoint, job, folder, terminal, parsed.GetValue(json), cancel);
+                    endpoint, job, folder, terminal, parsed.GetValue(json), cancellationToken);
             }
         });
         return command;
@@ -120,14 +121,15 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             "--hospitals", "A,B,C", "Accepts only a dictionary that one of these hospitals has signed. Default: all.");
         var command = Begin<OperatorRequest.ShowDataset>(name, hospitals, write);
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var request = new OperatorRequest.ShowDataset(parsed.GetValue(name)!, parsed.GetValue(hospitals));
             if (parsed.GetValue(write) is not { } file)
-                return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+                return await OperatorCommands.RunAsync(
+                    request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
             OutputFile.RequireNew(file);
-            var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancel);
+            var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancellationToken);
             using (var writer = OutputFile.Create(file))
                 await writer.WriteAsync(dataset.Dictionary);
             terminal.Notes(dataset.Differences);
@@ -142,16 +144,17 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var command = Begin<OperatorRequest.ListStudies>(_config);
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             if (parsed.GetValue(_config) is { } config)
             {
                 officer.List(config, parsed.GetValue(json));
                 return (int)ExitCode.Done;
             }
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var request = new OperatorRequest.ListStudies();
-            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+            return await OperatorCommands.RunAsync(
+                request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
         });
         return command;
     }
@@ -163,7 +166,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         var command = Begin<OperatorRequest.ShowStudy>(name, _config, job);
         command.Description += " With --config: the page for the data officer.";
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             if (parsed.GetValue(_config) is { } config)
             {
@@ -173,9 +176,10 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             if (parsed.GetValue(job) is not null)
                 throw new FaultException(new Fault(InputFaults.Usage, "--job needs --config.", "command line",
                     "At the hub, use 'job show'."));
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var request = new OperatorRequest.ShowStudy(parsed.GetValue(name)!);
-            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+            return await OperatorCommands.RunAsync(
+                request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
         });
         return command;
     }

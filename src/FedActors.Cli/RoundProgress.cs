@@ -16,7 +16,7 @@ internal sealed class RoundProgress : IRunObserver
     private const int RowsShown = 12;
     private const int NotesShown = 3;
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromMilliseconds(80);
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
     private readonly Terminal _terminal;
@@ -132,9 +132,9 @@ internal sealed class RoundProgress : IRunObserver
     private bool IsWorthALine(RoundLine line, int totalRounds)
     {
         var isFirstOrLast = _closed == 1 || line.Round == totalRounds;
-        var hasTrouble = !line.Dropped.IsEmpty || line.Failed > 0 || line.Shortened > 0;
-        var isOverdue = _terminal.Clock.GetElapsedTime(_printed) >= LongestSilence;
-        return isFirstOrLast || hasTrouble || isOverdue || IsMilestone(line.Round);
+        var hasProblem = !line.Dropped.IsEmpty || line.Failed > 0 || line.Shortened > 0;
+        var isOverdue = _terminal.Clock.GetElapsedTime(_printed) >= MaxSilence;
+        return isFirstOrLast || hasProblem || isOverdue || IsMilestone(line.Round);
     }
 
     // 1, 2, 5, 10, 20, 30, ..., 100, 200, 300, ... A model changes most in its first rounds.

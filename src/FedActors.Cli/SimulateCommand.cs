@@ -48,7 +48,7 @@ internal static class SimulateCommand
         {
             job, study, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep, unseen,
         };
-        command.SetAction(async (parsed, cancellation) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var options = new SimulationOptions(
                 parsed.GetValue(job)!,
@@ -82,7 +82,7 @@ internal static class SimulateCommand
             return (int)ExitCode.Done;
 
             Task<RunOutcome> RunAsync(JobFile read, SimulationOptions run) =>
-                RoundProgress.WatchAsync(terminal, observer => simulate(read, run, observer, cancellation));
+                RoundProgress.WatchAsync(terminal, observer => simulate(read, run, observer, cancellationToken));
         });
         return command;
     }
@@ -116,7 +116,7 @@ internal static class SimulateCommand
         // A training has shown these with its rounds.
         if (outcome.Comparison is not null)
             return;
-        if (outcome.UsualAccess is { } access)
+        if (outcome.DefaultAccess is { } access)
             terminal.Notes([access]);
         terminal.Notes(outcome.Notes);
         terminal.Warn(outcome.Result.Warnings);
@@ -127,7 +127,7 @@ internal static class SimulateCommand
         if (outcome.Comparison is { } comparison)
             ComparisonText.Print(console, comparison);
         else
-            PaperText.Print(console, outcome.Result);
+            ResultTablePrinter.Print(console, outcome.Result);
         console.WriteLine($"Report: {outcome.Report}");
     }
 

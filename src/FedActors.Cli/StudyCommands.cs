@@ -29,8 +29,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             "Signs a changed study as its next version. Each data officer sees the reason and the difference. A "
                 + "version that only removes something needs no decision.",
             "fedactors study amend study.conf --reason 'A reviewer asks for blood pressure.'") { _file, reason };
-        return Send(command, (researcher, parsed, cancel) =>
-            researcher.SignAmendmentAsync(parsed.GetValue(_file)!, parsed.GetValue(reason)!, cancel));
+        return Send(command, (researcher, parsed, cancellationToken) =>
+            researcher.SignAmendmentAsync(parsed.GetValue(_file)!, parsed.GetValue(reason)!, cancellationToken));
     }
 
     public Command CreateRetract()
@@ -40,7 +40,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
                 + "its results.",
             "fedactors study retract heparin") { _name };
         return Send(
-            command, (researcher, parsed, cancel) => researcher.SignRetractionAsync(parsed.GetValue(_name)!, cancel));
+            command, (researcher, parsed, cancellationToken) =>
+                researcher.SignRetractionAsync(parsed.GetValue(_name)!, cancellationToken));
     }
 
     public Command CreateRun()
@@ -51,11 +52,12 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
                 + "After a hospital has renewed its data, it repeats the jobs without noise.",
             "fedactors study run heparin --out results") { _name, output };
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var name = parsed.GetValue(_name)!;
-            var run = new StudyRun(endpoint, terminal.ToProgress()).RunAsync(name, parsed.GetValue(output)!, cancel);
+            var run = new StudyRun(endpoint, terminal.ToProgress())
+                .RunAsync(name, parsed.GetValue(output)!, cancellationToken);
             return Report(await ResearcherCommands.WaitAsync(name, run), terminal, parsed.GetValue(json));
         });
         return command;
@@ -115,11 +117,12 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         Func<Researcher, ParseResult, CancellationToken, Task<OperatorRequest.ProposeStudy>> sign)
     {
         var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var request = await sign(new Researcher(endpoint, terminal.ToProgress()), parsed, cancel);
-            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var request = await sign(new Researcher(endpoint, terminal.ToProgress()), parsed, cancellationToken);
+            return await OperatorCommands.RunAsync(
+                request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
         });
         return command;
     }

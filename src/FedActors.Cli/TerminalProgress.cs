@@ -10,8 +10,8 @@ internal static class TerminalProgress
         new(terminal.ProgressText.WriteLine, terminal.Clock);
 
     /// <summary>How a person's commands reach the hub.</summary>
-    public static ProxyPlan ToProxy(this Terminal terminal) =>
-        ProxyPlan.OfSystem with { Intercept = terminal.Intercept };
+    public static ProxyOptions ToProxy(this Terminal terminal) =>
+        ProxyOptions.OfSystem with { Intercept = terminal.Intercept };
 
     /// <summary>Says which parts of the next answer are only the hub's word. It goes to standard error, so that scripts
     /// can still read the answer.</summary>

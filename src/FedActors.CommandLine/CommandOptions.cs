@@ -13,18 +13,19 @@ public static class CommandOptions
     public static Option<string> Required(string name, string placeholder, string description) =>
         new(name) { HelpName = placeholder, Description = description, Required = true };
 
-    public static Option<T> WithDefault<T>(string name, string placeholder, string description, T usual) =>
-        new(name) { HelpName = placeholder, Description = description, DefaultValueFactory = _ => usual };
+    public static Option<T> WithDefault<T>(string name, string placeholder, string description, T defaultValue) =>
+        new(name) { HelpName = placeholder, Description = description, DefaultValueFactory = _ => defaultValue };
 
     /// <summary>A whole number with a default. A value out of range is a usage error.</summary>
-    public static Option<int> Count(string name, string placeholder, string description, int usual, int least, int most)
+    public static Option<int> Count(
+        string name, string placeholder, string description, int defaultValue, int min, int max)
     {
-        var option = WithDefault(name, placeholder, description, usual);
+        var option = WithDefault(name, placeholder, description, defaultValue);
         option.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && long.TryParse(token.Value, out var value)
-                && (value < least || value > most))
-                result.AddError($"{name} {value} is out of range: {least} to {most}.");
+                && (value < min || value > max))
+                result.AddError($"{name} {value} is out of range: {min} to {max}.");
         });
         return option;
     }

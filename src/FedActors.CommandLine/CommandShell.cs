@@ -50,7 +50,7 @@ public sealed class CommandShell
     };
 
     /// <returns>The process's exit code, one of <see cref="ExitCode"/>.</returns>
-    public async Task<int> RunAsync(IReadOnlyList<string> args, CancellationToken cancellation = default)
+    public async Task<int> RunAsync(IReadOnlyList<string> args, CancellationToken cancellationToken = default)
     {
         var parsed = _root.Parse(args);
         var json = args.Contains("--json");
@@ -75,7 +75,7 @@ public sealed class CommandShell
                     EnableDefaultExceptionHandler = false,
                     ProcessTerminationTimeout = null,       // the caller handles signals
                 },
-                cancellation);
+                cancellationToken);
         }
         catch (FaultException refused)
         {
@@ -103,7 +103,7 @@ public sealed class CommandShell
 
     // The text of an exception may quote patient data. Only texts about files are safe to repeat.
     private static Fault Unexpected(Exception failure) => new(
-        OwnFaults.Unexpected,
+        InternalFaults.Unexpected,
         failure is IOException or UnauthorizedAccessException
             ? $"An unexpected error occurred: {failure.Message}"
             : $"An unexpected error occurred ({failure.GetType().Name}).",
@@ -147,7 +147,7 @@ public sealed class CommandShell
         [
             .. unknown.Select(word =>
             {
-                var nearest = NearestName.Of(word.Split('=')[0], NamesIn(command));
+                var nearest = SpellingSuggestion.Of(word.Split('=')[0], NamesIn(command));
                 return new Fault(
                     InputFaults.Usage, $"'{word}' is not a known option or command.", "command line",
                     nearest is null ? see : $"Did you mean '{nearest}'? {see}");

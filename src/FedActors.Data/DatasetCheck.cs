@@ -9,7 +9,7 @@ namespace FedActors.Data;
 public sealed record DatasetCheck(string Name, int Rows, int Patients, List<string> Notes, List<Fault> Faults)
 {
     /// <summary>Needs neither identity nor holdout key, so a hospital can check its data before it joins.</summary>
-    public static DatasetCheck Examine(DatasetPlan dataset)
+    public static DatasetCheck Examine(DatasetOptions dataset)
     {
         try
         {

@@ -20,7 +20,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
     /// <exception cref="FaultException">FA-20nn: the query fails, or a row breaks the dictionary.</exception>
     public static DatasetRows Read(PatientSource source, DataDictionary dictionary)
     {
-        var table = PatientQuery.Read(source, PatientRoles.IsName);
+        var table = PatientSqlQuery.Read(source, PatientRoles.IsName);
         if (table.Find(PatientRoles.Hospital) is not null)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
@@ -65,11 +65,11 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
     {
         var table = declared.Table;
         List<string> notes = [.. whole.Notes, .. ColumnChecks.Useless(declared.Hospitals[0].Train)];
-        notes.AddRange(table.Columns.Select(column => NumberChecks.Doubt(column, table.Rows)).OfType<string>());
+        notes.AddRange(table.Columns.Select(column => NumberChecks.Concern(column, table.Rows)).OfType<string>());
         if (!whole.HasPatientIds)
             notes.AddRange(HospitalChecks.RepeatedIds(whole.Table));
         if (whole.Table.Columns.Except(table.Columns).Select(column => column.Name).ToList() is [_, ..] hidden)
-            notes.Add($"No job can reach these columns, because they are not declared: {ShortList.Of(hidden)}.");
+            notes.Add($"No job can reach these columns, because they are not declared: {TruncatedList.Of(hidden)}.");
         return notes;
     }
 

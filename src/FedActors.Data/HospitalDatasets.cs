@@ -28,7 +28,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
     /// <summary>Tries a dataset's query, and keeps nothing.</summary>
     /// <param name="notes">Receives advice for the hospital.</param>
-    public static CheckedDataset Check(DatasetPlan dataset, byte[] holdoutKey, List<string> notes)
+    public static CheckedDataset Check(DatasetOptions dataset, byte[] holdoutKey, List<string> notes)
     {
         try
         {
@@ -45,16 +45,16 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     public async ValueTask<IJobData> OpenAsync(
-        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop)
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken)
     {
-        using var turn = await trainers.Jobs.TakeTurnAsync(job, stop);
+        using var lease = await trainers.Jobs.AcquireAsync(job, cancellationToken);
         var stored = snapshots.Open(snapshot);
         var patients = job.Job.HasNoise
             ? OpenWithoutPatients(hospital, job, stored, snapshot)
             : ListenForFindings(Open(hospital, job, stored), job.Job, snapshot);
         var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
         if (patients.Trainer is NetworkTrainer network)
-            await StartAsync(network.Runner, open, stop);
+            await StartAsync(network.Runner, open, cancellationToken);
         return patients with { Close = CloseAsync };
 
         async Task CloseAsync()
@@ -67,11 +67,11 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     public ValueTask DisposeAsync() => trainers.DisposeAsync();
 
     // The runner checks the network before any charge, and before it gets a patient.
-    private static async Task StartAsync(INetworkRunner runner, OpenJob job, CancellationToken stop)
+    private static async Task StartAsync(INetworkRunner runner, OpenJob job, CancellationToken cancellationToken)
     {
         try
         {
-            await runner.StartAsync(stop);
+            await runner.StartAsync(cancellationToken);
         }
         catch (FaultException)
         {
@@ -94,7 +94,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         return own with { Trainer = trainers.OpenScript(run, patients) };
     }
 
-    // Everything that can refuse a job with noise gets this view, so no refusal depends on a row.
+    // Everything that can refuse a job with differential privacy gets this view, so no refusal depends on a row.
     private ModelPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot, Digest hash)
     {
         var nobody = Open(hospital, run, snapshot.WithoutPatients());
@@ -105,14 +105,14 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         JobPatients ReadAfterCharge()
         {
             var patients = ListenForFindings(Read(hospital, run, snapshot), run.Job, hash);
-            OwnChecks.Run(run, patients);
+            LocalChecks.Run(run, patients);
             patients = patients with { OnFinding = Log, Defer = work => deferred = work };
-            // With noise, a trainer holds no patients. Each sum takes them from its step's view.
+            // With differential privacy, a trainer holds no patients. Each sum takes them from its step's view.
             return patients with { Trainer = nobody.Trainer };
         }
 
         // One selected patient can cause such a finding. A write to the disk would show in the round's duration.
-        void Log(OwnFinding finding)
+        void Log(LocalFinding finding)
         {
             if (logged.Add(finding.Text))
                 log($"Job {run.Job.Name}: {finding.Text} {finding.Details}");
@@ -167,7 +167,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     };
 
     // Only a hospital with a finding writes. So a failure must change nothing that the hub can see.
-    private void KeepFinding(JobContext job, Digest snapshot, OwnFinding finding)
+    private void KeepFinding(JobContext job, Digest snapshot, LocalFinding finding)
     {
         try
         {
@@ -186,7 +186,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         try
         {
             var model = $"{weights.As(job.Facts.Layout).ParametersHash}";
-            snapshots.KeepEvaluation(job.Job.Name, OwnEvaluation.Measure(model, rows, isHeldOut));
+            snapshots.KeepEvaluation(job.Job.Name, LocalEvaluation.Measure(model, rows, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -15,12 +15,12 @@ namespace FedActors.Data;
 /// <summary>The scripts and networks of a hospital's node. Gives each job its own trainer. Thread-safe.</summary>
 public sealed class HospitalTrainers : IAsyncDisposable
 {
-    private readonly HospitalPrograms _settings;
+    private readonly RunnerOptions _settings;
     private readonly RunningScripts _running;
     private readonly WorkFolderSweep _sweep;
 
     /// <param name="clock">Decides when old files are deleted.</param>
-    internal HospitalTrainers(HospitalPrograms settings, TimeProvider clock)
+    internal HospitalTrainers(RunnerOptions settings, TimeProvider clock)
     {
         _settings = settings;
         _running = new RunningScripts(settings);
@@ -33,13 +33,15 @@ public sealed class HospitalTrainers : IAsyncDisposable
 
     /// <summary>Checks a hospital's datasets, and opens its trainers. See <see cref="TrainerFactory"/>.</summary>
     public static LoadedTrainer Load(
-        ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots)
+        ImmutableArray<DatasetOptions> datasets, RunnerOptions runnerOptions, byte[] holdoutKey,
+        SnapshotFolder snapshots)
     {
-        var trainers = new HospitalTrainers(programs, TimeProvider.System);
-        var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), programs.Log);
+        var trainers = new HospitalTrainers(runnerOptions, TimeProvider.System);
+        var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), runnerOptions.Log);
         var notes = new List<string>();
         var findings = datasets.Select(one => HospitalDatasets.Check(one, holdoutKey, notes)).ToImmutableArray();
-        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. programs.Environments.SelectMany(Describe)] };
+        return new LoadedTrainer(
+            data, findings) { Notes = [.. notes, .. runnerOptions.Environments.SelectMany(Describe)] };
     }
 
     /// <inheritdoc />
@@ -55,12 +57,13 @@ public sealed class HospitalTrainers : IAsyncDisposable
     {
         var environment = FindEnvironment(((ITableModel)run.Model!).Facts.Environment);
         var folder = Path.Combine(_settings.Folder, environment.Name, WorkFolder.Name(run.Hash));
-        var site = new ScriptSite(folder, environment, file => _settings.ReadFile(run.Job.Terms.Study, file), Log)
+        var workspace =
+            new ScriptWorkspace(folder, environment, file => _settings.ReadFile(run.Job.Terms.Study, file), Log)
         {
             HasDryRun = true,
             Gpus = Gpus,
         };
-        return new JobScript(new ScriptTrainer(site, patients), _running);
+        return new JobScript(new ScriptTrainer(workspace, patients), _running);
 
         void Log(string text) => _settings.Log($"Job {run.Job.Name}: {text}");
     }
@@ -89,7 +92,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
     // What the node's log should say.
     private static IEnumerable<string> Describe(PythonEnvironment environment)
     {
-        yield return ProgramLimits.Describe(environment);
+        yield return ProcessLimits.Describe(environment);
         if (environment.Gpus == 0 && !GpuPool.FindOnThisMachine().Cards.IsEmpty)
             yield return $"This machine has a GPU, but jobs in the environment '{environment.Name}' see none. To give "
                 + "them one, write gpus = 1 there.";

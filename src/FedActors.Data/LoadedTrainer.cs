@@ -23,11 +23,11 @@ public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDat
 public sealed record CheckedDataset(string Name, int Trained, int HeldOut, ImmutableArray<Fault> Faults);
 
 /// <summary>Opens a hospital's trainer. The program that hosts the node chooses the trainer.</summary>
-/// <param name="programs">The hospital's own programs, which train what the job asks them for.</param>
+/// <param name="runnerOptions">The hospital's own programs, which train what the job asks them for.</param>
 /// <param name="holdoutKey">Decides which patients are held out.</param>
 /// <param name="snapshots">The folder of the studies' snapshots.</param>
 public delegate LoadedTrainer TrainerFactory(
-    ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots);
+    ImmutableArray<DatasetOptions> datasets, RunnerOptions runnerOptions, byte[] holdoutKey, SnapshotFolder snapshots);
 
 /// <param name="Flush">Makes the name of a new file survive a power cut.</param>
 public sealed record SnapshotFolder(string Path, Action<string> Flush);

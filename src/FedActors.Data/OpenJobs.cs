@@ -11,30 +11,30 @@ namespace FedActors.Data;
 internal sealed class OpenJobs : IAsyncDisposable
 {
     // Both use the name of the job's work folder as their key.
-    private readonly NamedTurns _turns = new();
+    private readonly KeyedLock _turns = new();
     private readonly ConcurrentDictionary<string, OpenJob> _open = new();
     private readonly Lock _gate = new();
     private bool _isStopped;
 
     /// <summary>Waits until nobody else opens this job or cleans its folder. Then closes its former view.</summary>
-    public async Task<Turn> TakeTurnAsync(AnalysisRun job, CancellationToken stop)
+    public async Task<SemaphoreLease> AcquireAsync(AnalysisRun job, CancellationToken cancellationToken)
     {
         var name = WorkFolder.Name(job.Hash);
-        var turn = await _turns.TakeAsync(name, stop);
+        var lease = await _turns.TakeAsync(name, cancellationToken);
         // The caller of CloseAsync receives a failure of the former view.
         if (_open.TryGetValue(name, out var former))
             await former.CloseAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return turn;
+        return lease;
     }
 
     /// <summary>Keeps a job closed until the turn ends; null if the job is open, or is being opened.</summary>
     /// <param name="name">The name of the job's work folder.</param>
-    public Turn? TryKeepClosed(string name)
+    public SemaphoreLease? TryKeepClosed(string name)
     {
-        var turn = _turns.TryTake(name);
+        var lease = _turns.TryTake(name);
         if (!_open.ContainsKey(name))
-            return turn;
-        turn?.Dispose();
+            return lease;
+        lease?.Dispose();
         return null;
     }
 

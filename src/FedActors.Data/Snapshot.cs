@@ -18,14 +18,14 @@ public sealed class Snapshot
     private const string Format = "fedactors.snapshot/3";
 
     private readonly Header _header;
-    private readonly HospitalRecords _usual;
-    private readonly Records _all;
+    private readonly HospitalRecords _defaults;
+    private readonly PatientRecords _all;
     private readonly double[]? _places;                                         // null if the column held_out decides
 
-    private Snapshot(Header header, HospitalRecords usual, Records all, double[]? places)
+    private Snapshot(Header header, HospitalRecords defaults, PatientRecords all, double[]? places)
     {
         _header = header;
-        _usual = usual;
+        _defaults = defaults;
         _all = all;
         _places = places;
         Dictionary = new DataDictionary(header.Dictionary);
@@ -45,21 +45,22 @@ public sealed class Snapshot
     public Table Table => _all.Table;
 
     /// <summary>Null if the snapshot was read from a file.</summary>
-    public PatientMarks? Marks { get; private init; }
+    public PatientFingerprints? Fingerprints { get; private init; }
 
     /// <exception cref="FaultException">FA-20nn: a column with a special meaning is wrong.</exception>
     public static Snapshot Take(StudyPlan study, DatasetRows rows, byte[] holdoutKey)
     {
-        var usual = rows.Divide(new KeyedHoldout(holdoutKey) { Share = KeyedHoldout.UsualShare });
+        var defaults = rows.Divide(new KeyedHoldout(holdoutKey) { Share = KeyedHoldout.DefaultShare });
         var all = rows.Divide(new KeyedHoldout(holdoutKey) { Share = 0 }).Hospitals[0].Train;
-        var table = usual.Table with { Columns = usual.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
+        var table =
+            defaults.Table with { Columns = defaults.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
         var source = rows.Source;
         var header = new Header(
-            study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders, usual.HasPatientIds);
-        var records = usual.Hospitals[0].Select(one => one, table);
-        return new Snapshot(header, records, all with { Table = table }, usual.Places?.Value)
+            study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders, defaults.HasPatientIds);
+        var records = defaults.Hospitals[0].Select(one => one, table);
+        return new Snapshot(header, records, all with { Table = table }, defaults.Places?.Value)
         {
-            Marks = PatientMarks.Compute(all),
+            Fingerprints = PatientFingerprints.Compute(all),
         };
     }
 
@@ -68,27 +69,27 @@ public sealed class Snapshot
     /// This tells nothing about patients.</exception>
     public HospitalRecords HoldOut(double share)
     {
-        if (share == KeyedHoldout.UsualShare)
-            return _usual;
+        if (share == KeyedHoldout.DefaultShare)
+            return _defaults;
         if (share == 0)
-            return _usual with { Train = _all, Test = new Records(Table, [], []) };
+            return _defaults with { Train = _all, Test = new PatientRecords(Table, [], []) };
         if (_places is null)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 "evaluation.held-out has no effect, because the hospital's column held_out decides who is held out.",
                 "job.evaluation.held-out", "Remove one of them."));
         var train = _all.Where(row => _places[row] >= share);
-        return _usual with { Train = train, Test = _all.Where(row => _places[row] < share) };
+        return _defaults with { Train = train, Test = _all.Where(row => _places[row] < share) };
     }
 
     /// <summary>The snapshot of the same dataset, if it had no patients.</summary>
     public Snapshot WithoutPatients()
     {
-        var nobody = new Records(Table.WithoutRows(), [], []);
+        var nobody = new PatientRecords(Table.WithoutRows(), [], []);
         // Only whether there are places is kept. That follows from the query's columns.
         double[]? places = _places is null ? null : [];
-        return new Snapshot(_header, new HospitalRecords(_usual.Hospital, nobody, nobody), nobody, places)
+        return new Snapshot(_header, new HospitalRecords(_defaults.Hospital, nobody, nobody), nobody, places)
         {
-            Marks = PatientMarks.Compute(nobody),
+            Fingerprints = PatientFingerprints.Compute(nobody),
         };
     }
 
@@ -96,7 +97,7 @@ public sealed class Snapshot
     public bool HasSameRows(Snapshot other)
     {
         if (Table.Rows != other.Table.Rows || HasPatientIds != other.HasPatientIds
-            || HasPatientIds && !HasSameLots(other))
+            || HasPatientIds && !HasSameHashes(other))
             return false;
         return Table.Columns.All(own => other.Table.Find(own.Name) is not { } theirs
             || Enumerable.Range(0, Table.Rows).All(row => own.Text(row) == theirs.Text(row)));
@@ -104,9 +105,10 @@ public sealed class Snapshot
 
     /// <summary>Whether both hold out the same rows. Without patient ids, a new column can change that.</summary>
     public bool HasSameHoldout(Snapshot other) =>
-        HasSameLots(other) && _usual.Test.Rows.Order().SequenceEqual(other._usual.Test.Rows.Order());
+        HasSameHashes(other) && _defaults.Test.Rows.Order().SequenceEqual(other._defaults.Test.Rows.Order());
 
-    private bool HasSameLots(Snapshot other) => Table.Lots!.Value.SequenceEqual(other.Table.Lots!.Value);
+    private bool HasSameHashes(Snapshot other) =>
+        Table.PatientHashes!.Value.SequenceEqual(other.Table.PatientHashes!.Value);
 
     /// <summary>Reads what <see cref="Write"/> has written on this machine.</summary>
     /// <exception cref="InvalidDataException">Another version has written the bytes.</exception>
@@ -115,35 +117,35 @@ public sealed class Snapshot
         if (reader.ReadString() != Format)
             throw new InvalidDataException("The snapshot has another format.");
         var header = JsonSerializer.Deserialize<Header>(reader.ReadString())!;
-        var lots = ReadArray<ulong>(reader);
-        var validationLots = ReadArray<byte>(reader);
+        var patientHashes = ReadArray<ulong>(reader);
+        var validationHashes = ReadArray<byte>(reader);
         var places = ReadArray<double>(reader);
         var columns = ReadList(reader, () => ReadColumn(reader));
-        var table = new Table(columns, lots.Length)
+        var table = new Table(columns, patientHashes.Length)
         {
-            Lots = new Lazy<ulong[]>(lots),
-            ValidationLots = new Lazy<byte[]>(validationLots),
+            PatientHashes = new Lazy<ulong[]>(patientHashes),
+            ValidationHashes = new Lazy<byte[]>(validationHashes),
         };
-        var usual = new HospitalRecords(new HospitalId("own"), ReadRecords(), ReadRecords());
+        var defaults = new HospitalRecords(new HospitalId("own"), ReadRecords(), ReadRecords());
         // A dataset with the column held_out always has a row, because somebody must train.
-        return new Snapshot(header, usual, ReadRecords(), places.Length == table.Rows ? places : null);
+        return new Snapshot(header, defaults, ReadRecords(), places.Length == table.Rows ? places : null);
 
-        Records ReadRecords() => new(table, ReadArray<int>(reader), ReadArray<int>(reader));
+        PatientRecords ReadRecords() => new(table, ReadArray<int>(reader), ReadArray<int>(reader));
     }
 
     internal void Write(BinaryWriter writer)
     {
         writer.Write(Format);
         writer.Write(JsonSerializer.Serialize(_header));
-        WriteArray(writer, Table.Lots!.Value);
-        WriteArray(writer, Table.ValidationLots!.Value);
+        WriteArray(writer, Table.PatientHashes!.Value);
+        WriteArray(writer, Table.ValidationHashes!.Value);
         WriteArray(writer, _places ?? []);
         writer.Write(Table.Columns.Length);
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
         var numbers = new double[Table.Rows];
         foreach (var column in Table.Columns)
             WriteColumn(writer, column, rows, numbers);
-        foreach (var records in (Records[])[_usual.Train, _usual.Test, _all])
+        foreach (var records in (PatientRecords[])[_defaults.Train, _defaults.Test, _all])
         {
             WriteArray(writer, records.Rows);
             WriteArray(writer, records.Patients);

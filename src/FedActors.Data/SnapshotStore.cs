@@ -10,7 +10,7 @@ namespace FedActors.Data;
 
 /// <summary>
 /// The snapshots of a hospital's studies. <c>HASH.rows</c> holds a snapshot until its study ends. <c>HASH.marks</c>
-/// holds its <see cref="PatientMarks"/> for good. Only the node's user can read them. Thread-safe.
+/// holds its <see cref="PatientFingerprints"/> for good. Only the node's user can read them. Thread-safe.
 /// </summary>
 public sealed class SnapshotStore(SnapshotFolder folder)
 {
@@ -53,12 +53,12 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     }
 
     /// <summary>Null if the marks are gone or damaged.</summary>
-    public PatientMarks? FindMarks(Digest hash)
+    public PatientFingerprints? FindMarks(Digest hash)
     {
         try
         {
             using var reader = new BinaryReader(File.OpenRead(Name(hash, "marks")));
-            return PatientMarks.Read(reader);
+            return PatientFingerprints.Read(reader);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -68,10 +68,10 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     /// <summary>Keeps how a job's final model does on this hospital's patients.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void KeepEvaluation(string job, OwnEvaluation test) => WriteJson(NameEvaluation(job), test);
+    public void KeepEvaluation(string job, LocalEvaluation test) => WriteJson(NameEvaluation(job), test);
 
     /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
-    public OwnEvaluation? FindEvaluation(string job) => ReadJson<OwnEvaluation>(NameEvaluation(job));
+    public LocalEvaluation? FindEvaluation(string job) => ReadJson<LocalEvaluation>(NameEvaluation(job));
 
     /// <summary>Writes a new snapshot. No job can open it before <see cref="Draft.Publish"/>.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
@@ -86,7 +86,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         {
             WriteFile(draft.Part, snapshot.Write);
             draft.Hash = Hash(draft.Part);
-            WriteFile(Name(draft.Hash, "marks"), snapshot.Marks!.Write);
+            WriteFile(Name(draft.Hash, "marks"), snapshot.Fingerprints!.Write);
             return draft;
         }
         catch

@@ -14,13 +14,13 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromHours(1), KeptFor = TimeSpan.FromDays(30);
 
-    private readonly HospitalPrograms _settings;
+    private readonly RunnerOptions _settings;
     private readonly OpenJobs _jobs;
     private readonly TimeProvider _clock;
     private readonly ITimer _timer;
     private Task _sweep = Task.CompletedTask;
 
-    public WorkFolderSweep(HospitalPrograms settings, OpenJobs jobs, TimeProvider clock)
+    public WorkFolderSweep(RunnerOptions settings, OpenJobs jobs, TimeProvider clock)
     {
         _settings = settings;
         _jobs = jobs;
@@ -55,8 +55,8 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
 
     private async Task CleanAsync(string folder, DateTime now)
     {
-        using var turn = _jobs.TryKeepClosed(Path.GetFileName(folder));
-        if (turn is null)
+        using var lease = _jobs.TryKeepClosed(Path.GetFileName(folder));
+        if (lease is null)
             return;
         var lastUse = WorkFolder.FindLastUse(folder);
         if (now - lastUse < WorkFolder.PatientsKeptFor)
@@ -65,7 +65,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         await WorkFolder.DeletePatientsAsync(folder);
         if (_settings.ConfirmTime(now).UtcDateTime - lastUse < KeptFor)
             return;
-        _settings.Log(await Leftovers.DeleteAsync(folder)
+        _settings.Log(await FileCleanup.DeleteAsync(folder)
             ? $"The folder of an old job is deleted: {folder}."
             : $"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
     }

@@ -63,19 +63,19 @@ public sealed class AnalysisCatalog
     }
 
     // Each result says what its columns and variables mean.
-    private static Sequence AddNames(AnalysisKind kind, JobContext job)
+    private static AnalysisSequence AddNames(AnalysisKind kind, JobContext job)
     {
         // A fault of a variable comes before the faults of its uses.
         var labels = new Labels(job.Columns);
         var analysis = kind.Create(job);
         var names = analysis.Limits.Columns.AddRange(job.Settings.Variables.Select(variable => variable.Name));
         var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
-        var limits = new Disclosure(0)
+        var limits = new AnalysisLimits(0)
         {
             Revision = kind.Revision,
             Sums = job.HasNoise ? ["counts of selected patients without usable values, with noise"] : [],
         };
-        return new Sequence(analysis, new Publication(limits, (_, result) =>
+        return new AnalysisSequence(analysis, new PublicationStage(limits, (_, result) =>
         {
             result = JobVariables.Publish(job, NameSelectedHospitals(job, result));
             result = SelectedPatients.WarnOfTrainedPatients(job, result);
@@ -87,7 +87,8 @@ public sealed class AnalysisCatalog
     {
         if (RowFilter.Parse(job).SelectHospitals(result.Hospitals) is not { } selected)
             return result;
-        // With noise, no count says which hospitals have patients. But a filter may name those that have none.
+        // With differential privacy, no count says which hospitals have patients. But a filter may name those that have
+        // none.
         if (result.Patients is { Hospitals: null } patients)
             result = result with { Patients = patients with { Hospitals = selected.Length } };
         // A model that continues another one also holds that job's patients.

@@ -30,14 +30,16 @@ var root = new RootCommand(
 { config, set, stopWithInput };
 root.SetAction(async parsed =>
 {
-    var stop = parsed.GetValue(stopWithInput) ? StandardInput.WatchForEnd() : CancellationToken.None;
+    var cancellationToken = parsed.GetValue(stopWithInput)
+        ? ParentProcessWatcher.WatchForEnd()
+        : CancellationToken.None;
     // The log goes to standard error. Akka writes its last lines to standard output, in another format.
     Console.SetOut(TextWriter.Null);
     var log = LogFormat.Text;
     try
     {
-        var plan = NodeFile.Read(parsed.GetValue(config)!, parsed.GetValue(set), format => log = format);
-        await NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Load, stop);
+        var options = NodeFile.Read(parsed.GetValue(config)!, parsed.GetValue(set), format => log = format);
+        await NodeHost.RunAsync(options, TimeProvider.System, HospitalTrainers.Load, cancellationToken);
         return (int)ExitCode.Done;
     }
     catch (FaultException refused)

@@ -130,9 +130,9 @@ public sealed record SimulatedFederation
 
         public ConcurrentQueue<string> Notes { get; } = new();
 
-        public void Follow(FederationNews news)
+        public void Follow(FederationProgress progress)
         {
-            if (news is not FederationNews.RoundEnded ended)
+            if (progress is not FederationProgress.RoundEnded ended)
                 return;
             Rounds.Enqueue(ended.Round);
             onRound?.Invoke(ended.Round);

@@ -11,4 +11,5 @@ namespace FedActors.Simulation;
 /// <param name="Notes">The result's warnings, and what only a simulation can notice. Read them.</param>
 /// <param name="Folder">The full path of the folder with <c>result.json</c>, <c>report.html</c> and any model.</param>
 public sealed record SimulationResult(
-    JobResult Result, Metrics? Metrics, ImmutableArray<RoundRecord> Rounds, ImmutableArray<string> Notes, string Folder);
+    JobResult Result, Metrics? Metrics, ImmutableArray<RoundRecord> Rounds, ImmutableArray<string> Notes,
+    string Folder);

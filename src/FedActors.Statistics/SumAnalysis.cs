@@ -38,8 +38,8 @@ public sealed record SumPlan(ImmutableArray<string> Columns, int Length)
         !Columns.IsDefaultOrEmpty && Length >= 1 && Rounds >= 1 && MaxNorm is null or (>= 1e-9 and <= 1e9);
 }
 
-/// <summary>An analysis that adds one vector for each patient, in one round or in several. It inherits the job's filter,
-/// secure aggregation, the checks of the data and differential privacy. See docs/dotnet.md.</summary>
+/// <summary>An analysis that adds one vector for each patient, in one round or in several. It inherits the job's
+/// filter, secure aggregation, the checks of the data and differential privacy. See docs/dotnet.md.</summary>
 /// <remarks>Each hospital calls these methods itself, so they must be pure functions of their arguments.</remarks>
 /// <typeparam name="TSettings">A record. Each parameter with a <c>[Setting]</c> is a key of the job.</typeparam>
 public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSettings : notnull
@@ -55,7 +55,8 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
 
     /// <summary>The state after a round; by default its totals. All platforms must get equal bits, so use arithmetic
     /// and <c>Math.Sqrt</c>, but no <c>Math.Exp</c>, <c>Log</c> or <c>Pow</c>.</summary>
-    /// <param name="totals">The sum of all patients' vectors. With noise, a count need not be whole or positive.</param>
+    /// <param name="totals">The sum of all patients' vectors. With differential privacy, a count need not be whole or
+    /// positive.</param>
     protected virtual ImmutableArray<double> Update(
         TSettings settings, ImmutableArray<double> state, ImmutableArray<double> totals) => totals;
 
@@ -77,21 +78,23 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         selection.Need("analysis", columns.Values);
         if (job.HasNoise)
             return ComposeWithNoise(settings, plan, columns, selection);
-        var cohort = new CountCohort(job, selection);
+        var cohort = new CohortCountStage(job, selection);
         var sums = new ExactSums(this, settings, plan, columns with { MaxRows = int.MaxValue }, selection);
-        return new Sequence(cohort, new CheckHospitals(job, cohort), sums);
+        return new AnalysisSequence(cohort, new DataCheckStage(job, cohort), sums);
     }
 
-    private Sequence ComposeWithNoise(TSettings settings, SumPlan plan, QueryColumns columns, Selection selection)
+    private AnalysisSequence ComposeWithNoise(
+        TSettings settings, SumPlan plan, QueryColumns columns, Selection selection)
     {
         if (plan.MaxNorm is null)
             throw SettingFault.Forbid("privacy.mode", $"the plan of {Name} has no MaxNorm");
         var budget = new NoiseBudget(columns.Job.Privacy) { Parts = plan.Rounds };
         var cohort = new NoisyCohort(columns.Job, selection, budget, EstimateNeed) { Columns = columns };
-        return new Sequence(cohort, new PrivateSums(this, settings, plan, cohort));
+        return new AnalysisSequence(cohort, new PrivateSums(this, settings, plan, cohort));
 
-        PatientNeed EstimateNeed(double noise) =>
-            new("for totals that are ten times as large as their noise", 10 * noise * Math.Sqrt(plan.Rounds), Events: 0);
+        RequiredSampleSize EstimateNeed(double noise) =>
+            new("for totals that are ten times as large as their noise", 10 * noise * Math.Sqrt(plan.Rounds),
+                Events: 0);
     }
 
     /// <summary>The rounds of the analysis, however their sums are made.</summary>
@@ -99,42 +102,42 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
     {
         protected const string StepName = "sum";
 
-        public virtual Disclosure Limits => new(plan.Rounds)
+        public virtual AnalysisLimits Limits => new(plan.Rounds)
         {
             Sums = [$"{plan.Length:#,0} totals of the analysis {analysis.Name}"],
-            MostCells = plan.Length,
+            MaxCells = plan.Length,
         };
 
-        public abstract VectorLengths Longest { get; }
+        public abstract MaxVectorLengths MaxVectorLengths { get; }
 
         protected SumPlan Plan => plan;
 
-        public State Start(State before) => before.With(new SumState(plan.InitialState, Noise: 0));
+        public AnalysisState Start(AnalysisState before) => before.With(new SumState(plan.InitialState, Noise: 0));
 
-        public Step? NextStep(State state) =>
+        public Step? NextStep(AnalysisState state) =>
             state.Sums < plan.Rounds ? Ask(() => analysis.CreateQuery(settings, Read(state).Values)) : null;
 
-        public State Update(State state, OpenSum sum)
+        public AnalysisState Update(AnalysisState state, DecryptedSum sum)
         {
             var next = analysis.Update(settings, Read(state).Values, ReadTotals(sum));
             return state.With(new SumState(next, Math.Max(Read(state).Noise, sum.Noise)));
         }
 
-        public virtual JobResult Finish(State state, JobResult result) =>
+        public virtual JobResult Finish(AnalysisState state, JobResult result) =>
             analysis.Finish(settings, Read(state).Values, result);
 
-        protected static SumState Read(State state) => state.Find<SumState>()!;
+        protected static SumState Read(AnalysisState state) => state.Find<SumState>()!;
 
         protected abstract SumStep Ask(Func<IPatientQuery> createQuery);
 
-        protected abstract ImmutableArray<double> ReadTotals(OpenSum sum);
+        protected abstract ImmutableArray<double> ReadTotals(DecryptedSum sum);
     }
 
     private sealed class ExactSums(
         SumAnalysis<TSettings> analysis, TSettings settings, SumPlan plan, QueryColumns columns, Selection selection)
         : Sums(analysis, settings, plan)
     {
-        public override VectorLengths Longest => VectorLengths.OfReals(Plan.Length);
+        public override MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(Plan.Length);
 
         protected override SumStep Ask(Func<IPatientQuery> createQuery)
         {
@@ -144,18 +147,18 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
             return new SumStep(StepName, columns.Job, question);
         }
 
-        protected override ImmutableArray<double> ReadTotals(OpenSum sum)
+        protected override ImmutableArray<double> ReadTotals(DecryptedSum sum)
         {
-            if (WideNumbers.Read(sum.Totals.AsSpan()) is { } totals)
+            if (MultiWordEncoding.Read(sum.Totals.AsSpan()) is { } totals)
                 return [.. totals];
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "analysis",
                 "A hospital's sum is not finite, or is too large.", "Let the query write only finite numbers.");
         }
 
         private static async ValueTask<double[]> AddVectorsAsync(
-            PrivateQuestion query, Records used, CancellationToken cancellationToken)
+            PrivateQuestion query, PatientRecords used, CancellationToken cancellationToken)
         {
-            var patients = new JobPatients(used, Test: new Records(used.Table, [], []));
+            var patients = new JobPatients(used, Test: new PatientRecords(used.Table, [], []));
             var vectors = await patients.SplitByPatientAsync(query, cancellationToken);
             var total = new double[query.Length];
             var vector = new double[query.Length];
@@ -174,13 +177,13 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
         SumAnalysis<TSettings> analysis, TSettings settings, SumPlan plan, NoisyCohort cohort)
         : Sums(analysis, settings, plan)
     {
-        public override Disclosure Limits => base.Limits with { Noise = [cohort.PlanNoise(parts: 1, Plan.Rounds)] };
+        public override AnalysisLimits Limits => base.Limits with { Noise = [cohort.PlanNoise(parts: 1, Plan.Rounds)] };
 
-        public override VectorLengths Longest => new(Plan.Length);
+        public override MaxVectorLengths MaxVectorLengths => new(Plan.Length);
 
         private double MaxNorm => Plan.MaxNorm!.Value;
 
-        public override JobResult Finish(State state, JobResult result) => base.Finish(state, result.Explain(
+        public override JobResult Finish(AnalysisState state, JobResult result) => base.Finish(state, result.Explain(
             $"Each patient's vector was clipped to a norm of {NumberText.Of(MaxNorm, 4)}. The noise in each total had a "
             + $"standard deviation of at most {NumberText.Above(MaxNorm * Read(state).Noise, 3)}."));
 
@@ -190,7 +193,7 @@ public abstract class SumAnalysis<TSettings> : AnalysisKind<TSettings> where TSe
             return cohort.Ask(StepName, parts: 1, question);
         }
 
-        protected override ImmutableArray<double> ReadTotals(OpenSum sum) =>
+        protected override ImmutableArray<double> ReadTotals(DecryptedSum sum) =>
             [.. sum.Totals.Select(total => total * MaxNorm)];
     }
 }

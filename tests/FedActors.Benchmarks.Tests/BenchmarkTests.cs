@@ -60,13 +60,15 @@ public sealed class BenchmarkTests
     {
         var result = new { Rule = "mean", Sums = new { Ms = 1.5 }, Sizes = new List<int> { 3, 4 } };
 
-        var run = await RunAsync("parts", new Benchmark("parts", "", "", [], (_, _) => Task.FromResult<object>(result)));
+        var run =
+            await RunAsync("parts", new Benchmark("parts", "", "", [], (_, _) => Task.FromResult<object>(result)));
 
         Assert.That(Split(run.Output).Select(line => $"{line[..24].TrimEnd()}={line[25..]}"),
             Is.EqualTo(["rule=mean", "sums.ms=1.5", "sizes[0]=3", "sizes[1]=4"]));
     }
 
-    [TestCase("FA-1005  0.9 is out of range.|At most 3 of 10 hospitals may drop out|0 to 0.3", "secagg --hospitals 10 --dropout 0.9")]
+    [TestCase("FA-1005  0.9 is out of range.|At most 3 of 10 hospitals may drop out|0 to 0.3",
+        "secagg --hospitals 10 --dropout 0.9")]
     [TestCase("FA-1005  -0.1 is out of range.", "secagg --dropout -0.1")]
     [TestCase("FA-1010|'best'|'logistic-regression' 'mlp'", "training --model best")]
     public async Task Invalid_arguments_are_refused_with_one_fault_and_a_remedy(string expected, string command)

@@ -20,10 +20,10 @@ internal sealed record Benchmark(
         var command = new CommandWithExample(Name, Description, $"{BenchmarkCommands.Program} {Name} {Example}");
         foreach (var option in Options)
             command.Add(option);
-        command.SetAction(async (parsed, cancellation) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var result =
-                JsonSerializer.SerializeToNode(await Run(parsed, cancellation), ResultJson.Indented)!.AsObject();
+                JsonSerializer.SerializeToNode(await Run(parsed, cancellationToken), ResultJson.Indented)!.AsObject();
             terminal.Answer(parsed.GetValue(json), result, () => Print(terminal.OutputText, result, ""));
         });
         return command;

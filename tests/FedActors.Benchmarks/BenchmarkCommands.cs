@@ -39,9 +39,9 @@ internal static class BenchmarkCommands
             "Measures training rounds of many simulated hospitals in this process.",
             "--hospitals 1000 --rounds 50",
             [hospitals, rounds, model, repeats],
-            async (parsed, cancel) => await SimulationBench.RunAsync(
+            async (parsed, cancellationToken) => await SimulationBench.RunAsync(
                 parsed.GetValue(hospitals), parsed.GetValue(rounds), KindOf(parsed, model), parsed.GetValue(repeats),
-                cancel));
+                cancellationToken));
     }
 
     private static Benchmark Network()
@@ -51,19 +51,20 @@ internal static class BenchmarkCommands
         return new Benchmark(
             "network", "Measures private steps of a CNN on real nodes. FEDACTORS_PYTHON must have PyTorch.",
             "--patients 3000", [patients, repeats],
-            async (parsed, cancel) => await Repeats.TakeMedianAsync(
-                parsed.GetValue(repeats), () => NetworkBench.RunAsync(parsed.GetValue(patients), cancel), one => one.Ratio));
+            async (parsed, cancellationToken) => await Repeats.TakeMedianAsync(
+                parsed.GetValue(repeats), () =>
+                    NetworkBench.RunAsync(parsed.GetValue(patients), cancellationToken), one => one.Ratio));
     }
 
     private static Benchmark Notebook()
     {
-        var calls = Count("--calls", "N", "Number of calls. Each is a job.", 100, 10, StudyRules.MostJobs);
+        var calls = Count("--calls", "N", "Number of calls. Each is a job.", 100, 10, StudyRules.MaxJobs);
         var noise = Switch("--dp", "Let each second job have noise.");
         return new Benchmark(
             "notebook", "Measures small regressions from Python on real nodes, and the growth of the live heap.",
             "--calls 100", [calls, noise],
-            async (parsed, cancel) =>
-                await new NotebookBench(parsed.GetValue(calls), parsed.GetValue(noise)).RunAsync(cancel));
+            async (parsed, cancellationToken) =>
+                await new NotebookBench(parsed.GetValue(calls), parsed.GetValue(noise)).RunAsync(cancellationToken));
     }
 
     private static Benchmark Regression()
@@ -72,13 +73,13 @@ internal static class BenchmarkCommands
         var repeats = CountRepeats();
         return new Benchmark(
             "regression", "Measures 'fedactors simulate' of a logistic regression.", "--rows 1000000", [rows, repeats],
-            async (parsed, cancel) =>
-                await RegressionBench.RunAsync(parsed.GetValue(rows), parsed.GetValue(repeats), cancel));
+            async (parsed, cancellationToken) =>
+                await RegressionBench.RunAsync(parsed.GetValue(rows), parsed.GetValue(repeats), cancellationToken));
     }
 
     private static Benchmark Round()
     {
-        var hospitals = Count("--hospitals", "N", "Number of hospitals.", 5, 3, Thresholds.MostHospitals);
+        var hospitals = Count("--hospitals", "N", "Number of hospitals.", 5, 3, Thresholds.MaxHospitals);
         var parameters = Count("--parameters", "D", "Number of weights of the model.", 31, 2, 100_000_000);
         var rounds = Count("--rounds", "R", "Number of measured rounds, after a warm-up.", 200, 1, 100_000);
         var warmUp = Count("--warm-up", "R", "Rounds of the warm-up. 0: twice --rounds, at most 400.", 0, 0, 100_000);
@@ -92,7 +93,7 @@ internal static class BenchmarkCommands
             "round", "Measures rounds of training on real nodes: one process for the hub and for each hospital.",
             "--hospitals 5 --parameters 31 --rounds 200",
             [hospitals, parameters, rounds, warmUp, repeats, guarded, program, proxy, megabits],
-            async (parsed, cancel) =>
+            async (parsed, cancellationToken) =>
             {
                 using var link = parsed.GetValue(megabits) is > 0 and var rate ? new SlowLink(rate) : null;
                 var measured = parsed.GetValue(rounds);
@@ -104,7 +105,7 @@ internal static class BenchmarkCommands
                     Proxy = link?.Url ?? parsed.GetValue(proxy),
                 };
                 return await Repeats.TakeMedianAsync(
-                    parsed.GetValue(repeats), () => bench.RunAsync(cancel), cost => cost.Ratio);
+                    parsed.GetValue(repeats), () => bench.RunAsync(cancellationToken), cost => cost.Ratio);
             });
     }
 
@@ -124,16 +125,16 @@ internal static class BenchmarkCommands
                 TrainingBench.Run(KindOf(parsed, model), parsed.GetValue(@private))));
     }
 
-    private static Option<string> Model(string description, ModelKind usual) =>
-        WithDefault("--model", "MODEL", description, Names.Of(usual))
-            .AcceptOnlyFromAmong(Names.Of(ModelKind.LogisticRegression), Names.Of(ModelKind.Mlp));
+    private static Option<string> Model(string description, ModelKind defaults) =>
+        WithDefault("--model", "MODEL", description, EnumNames.Of(defaults))
+            .AcceptOnlyFromAmong(EnumNames.Of(ModelKind.LogisticRegression), EnumNames.Of(ModelKind.Mlp));
 
     private static ModelKind KindOf(ParseResult parsed, Option<string> model) =>
-        parsed.GetValue(model) == Names.Of(ModelKind.Mlp) ? ModelKind.Mlp : ModelKind.LogisticRegression;
+        parsed.GetValue(model) == EnumNames.Of(ModelKind.Mlp) ? ModelKind.Mlp : ModelKind.LogisticRegression;
 
     private static Benchmark SecureSum()
     {
-        var hospitals = Count("--hospitals", "N", "Number of hospitals.", 100, 3, Thresholds.MostHospitals);
+        var hospitals = Count("--hospitals", "N", "Number of hospitals.", 100, 3, Thresholds.MaxHospitals);
         var parameters = Count("--parameters", "D", "Number of coordinates in an update.", 100_000, 2, 100_000_000);
         var dropout = WithDefault("--dropout", "P",
             "Share of hospitals that drop out after they sent their key shares.", 0.1);

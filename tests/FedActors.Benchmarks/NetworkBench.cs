@@ -30,21 +30,24 @@ internal static class NetworkBench
     // The last step, and the two sums for the mean risk.
     private const int Later = 3;
 
-    public static Task<NetworkCost> RunAsync(int patients, CancellationToken cancel) =>
+    public static Task<NetworkCost> RunAsync(int patients, CancellationToken cancellationToken) =>
         Programs.InFolderAsync(async folder =>
         {
             var python = PythonEnvironment.FindLocal().Python;
             var start = Programs.Plan(python, Programs.Locate("network.py"), folder, $"{patients}");
             start.Environment["PYTHONPATH"] = Programs.Locate("python");
-            var floors = Array.ConvertAll((await Programs.RunAsync(start, cancel)).Output.Split(' '), double.Parse);
-            var commits = await RehearseAsync(folder, cancel);
+            var floors =
+                Array.ConvertAll((await Programs.RunAsync(start, cancellationToken)).Output.Split(' '), double.Parse);
+            var commits = await RehearseAsync(folder, cancellationToken);
             var (first, last) = (commits[^(Steps + Later + 1)], commits[^(Later + 1)]);
             var rows = Steps * patients;
             return new NetworkCost(
-                patients, (last.Nodes - first.Nodes) / rows, (last.Runners - first.Runners) / rows, floors[0], floors[1]);
+                patients, (last.Nodes - first.Nodes) / rows, (last.Runners - first.Runners) / rows, floors[0],
+                floors[1]);
         });
 
-    private static async Task<List<(double Nodes, double Runners)>> RehearseAsync(string folder, CancellationToken cancel)
+    private static async Task<List<(double Nodes, double Runners)>> RehearseAsync(
+        string folder, CancellationToken cancellationToken)
     {
         var file = Path.Combine(folder, "job.conf");
         await File.WriteAllTextAsync(file, $$"""
@@ -54,8 +57,9 @@ internal static class NetworkBench
               privacy { mode = patient-distributed, epsilon = 2 }
               training.rounds = {{WarmUp + Steps}}, evaluation.held-out = 0
             }
-            """, cancel);
-        var study = RehearsedStudy.Load(new SimulationOptions(file, null, null, [], Fresh: true), long.MaxValue, cancel);
+            """, cancellationToken);
+        var study = RehearsedStudy.Load(
+            new SimulationOptions(file, null, null, [], Fresh: true), long.MaxValue, cancellationToken);
         var silent = new ProgressLog(_ => { }, TimeProvider.System);
         await using var rehearsal = new Rehearsal(study, Path.Combine(folder, "out"), port: 0, silent);
         var commits = new List<(double, double)>();
@@ -64,10 +68,11 @@ internal static class NetworkBench
             if (node.Name != LocalFederation.Hub || !Regex.IsMatch(line, @"Round \d+ is committed"))
                 return;
             var hospitals = rehearsal.Federation.Nodes.Values.Where(one => one != node).Select(one => one.Id).ToList();
-            var children = hospitals.SelectMany(id => new ProcessFamily(id).List()).Select(one => one.Id).Except(hospitals);
+            var children = hospitals.SelectMany(id => new ProcessTree(id).List()).Select(one => one.Id)
+                .Except(hospitals);
             commits.Add((hospitals.Sum(Programs.MeasureCpu), children.Sum(Programs.MeasureCpu)));
         };
-        await rehearsal.RunAsync(cancel);
+        await rehearsal.RunAsync(cancellationToken);
         return commits;
     }
 }

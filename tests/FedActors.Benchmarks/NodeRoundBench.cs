@@ -10,7 +10,8 @@ using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Benchmarks;
 
-/// <summary>The cost of a round on real nodes. Processor time is that of all nodes, without training programs.</summary>
+/// <summary>The cost of a round on real nodes. Processor time is that of all nodes, without training
+/// programs.</summary>
 /// <param name="Parameters">The weights of the model. A perceptron has about as many as were asked for.</param>
 /// <param name="MedianRoundSeconds">From one commit to the next, after the warm-up.</param>
 /// <param name="CpuSecondsPerRound">After the warm-up.</param>
@@ -46,10 +47,10 @@ public sealed record NodeRoundCost(
 /// node is a process, with TLS and a database on the disk.</summary>
 internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
 {
-    private const int MostInputs = 100;
+    private const int MaxInputs = 100;
     private const int PatientsEach = 4;
-    private const int MostFirstRounds = 20;
-    private const int LeastFloorRounds = 1000;
+    private const int MaxFirstRounds = 20;
+    private const int MinFloorRounds = 1000;
     private const int FloorRoundsForEach = 5;
 
     /// <summary>The rounds before the measured ones. The runtime optimises the code of a round meanwhile.</summary>
@@ -64,24 +65,25 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
     /// <inheritdoc cref="Rehearsal.Proxy"/>
     public string? Proxy { get; init; }
 
-    private int Inputs => Math.Min(Parameters - 1, MostInputs);
+    private int Inputs => Math.Min(Parameters - 1, MaxInputs);
 
-    public Task<NodeRoundCost> RunAsync(CancellationToken cancel) => Programs.InFolderAsync(async folder =>
+    public Task<NodeRoundCost> RunAsync(CancellationToken cancellationToken) => Programs.InFolderAsync(async folder =>
     {
         var options = new SimulationOptions(WriteJob(folder), null, null, [], Fresh: true);
-        var study = RehearsedStudy.Load(options, long.MaxValue, cancel);
+        var study = RehearsedStudy.Load(options, long.MaxValue, cancellationToken);
         var weights = HasProgram ? Parameters : study.Setup.Model!.Facts.Layout.Length;
         // A few small rounds of the floor end before the runtime has compiled them.
-        var least = weights <= MostInputs + 1 && Hospitals <= 20 ? LeastFloorRounds : 0;
+        var least = weights <= MaxInputs + 1 && Hospitals <= 20 ? MinFloorRounds : 0;
         // The speed of a shared machine changes from second to second. So the floor too must run for some seconds.
         var rounds = least > 0 ? Math.Max(FloorRoundsForEach * Rounds, least) : Rounds;
         var floor = new LeanRound(FreePorts.Reserve(), folder, Hospitals, weights, Math.Max(WarmUp, least), rounds);
-        var floorSeconds = await floor.MeasureAsync(cancel);
-        var cost = await RehearseAsync(study, Path.Combine(folder, "out"), cancel);
+        var floorSeconds = await floor.MeasureAsync(cancellationToken);
+        var cost = await RehearseAsync(study, Path.Combine(folder, "out"), cancellationToken);
         return cost with { Parameters = weights, FloorCpuSecondsPerRound = floorSeconds };
     });
 
-    private async Task<NodeRoundCost> RehearseAsync(RehearsedStudy study, string folder, CancellationToken cancel)
+    private async Task<NodeRoundCost> RehearseAsync(
+        RehearsedStudy study, string folder, CancellationToken cancellationToken)
     {
         var idle = new Dictionary<LocalNode, long>();
         var commits = new List<Commit>();
@@ -98,7 +100,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
                 commits.Add(new Commit(Stopwatch.GetTimestamp(), nodes.Values.Sum(one => Programs.MeasureCpu(one.Id)),
                     Programs.ReadCounter(node.Id, "io", "wchar")));
         };
-        await rehearsal.RunAsync(cancel);
+        await rehearsal.RunAsync(cancellationToken);
 
         var growth = idle.ToLookup(
             node => node.Key.Name == LocalFederation.Hub,
@@ -112,7 +114,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
         var seconds = measured.Zip(measured.Skip(1), (one, next) => Stopwatch.GetElapsedTime(one.At, next.At));
         var median = seconds.Order().ElementAt(Rounds / 2).TotalSeconds;
         var cpu = (measured[^1].CpuSeconds - measured[0].CpuSeconds) / Rounds;
-        var first = Math.Min(WarmUp, MostFirstRounds);
+        var first = Math.Min(WarmUp, MaxFirstRounds);
         return new NodeRoundCost(Hospitals, Parameters, Rounds, IsGuarded, median, cpu, 0, 0)
         {
             FirstCpuSecondsPerRound = (commits[first].CpuSeconds - commits[0].CpuSeconds) / first,
@@ -138,7 +140,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
               {{(HasProgram ? WriteProgram(folder) : DescribeBuiltInModel(names))}}
               training { algorithm = fedavg, rounds = {{WarmUp + Rounds + 1}} }
               evaluation.by-hospitals = off
-              participation.minimum = {{(IsGuarded ? Thresholds.LeastHospitals : Hospitals)}}
+              participation.minimum = {{(IsGuarded ? Thresholds.MinHospitals : Hospitals)}}
             }
             """);
         return file;
@@ -150,7 +152,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
         var width = Math.Max(1, (int)(Math.Sqrt(Parameters + 51 * 51) - 51));
         return $$"""
             inputs = [{{string.Join(", ", inputs)}}]
-            {{(Parameters <= MostInputs + 1 ? "" : $"model {{ kind = mlp, hidden = [{width}, {width}] }}")}}
+            {{(Parameters <= MaxInputs + 1 ? "" : $"model {{ kind = mlp, hidden = [{width}, {width}] }}")}}
             training { local-steps = 1, learning-rate = 0.01 }
             """;
     }

@@ -60,26 +60,26 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
 
     private IEnumerable<string> Hospitals => _federation.Nodes.Keys.Except([LocalFederation.Hub]).Order();
 
-    public Task<NotebookCost> RunAsync(CancellationToken cancel) => Programs.InFolderAsync(async folder =>
+    public Task<NotebookCost> RunAsync(CancellationToken cancellationToken) => Programs.InFolderAsync(async folder =>
     {
         var options = new SimulationOptions(Programs.Locate("sample/federation.conf"), null, null, [], Fresh: true);
-        var study = RehearsedStudy.Load(options, long.MaxValue, cancel);
+        var study = RehearsedStudy.Load(options, long.MaxValue, cancellationToken);
         await using var rehearsal =
             new Rehearsal(study, Path.Combine(folder, "out"), port: 0, Silent) { StartNode = StartNode };
         _federation = rehearsal.Federation;
-        await rehearsal.RunAsync(cancel);
+        await rehearsal.RunAsync(cancellationToken);
         foreach (var person in People)
-            await OpenStudyAsync(person, folder, cancel);
+            await OpenStudyAsync(person, folder, cancellationToken);
 
         using var notebook = _notebook = StartNotebook(folder);
-        var first = await MeasureAsync(1, cancel);
-        await CallAsync(calls / 10 - 1, cancel);
+        var first = await MeasureAsync(1, cancellationToken);
+        await CallAsync(calls / 10 - 1, cancellationToken);
         var early = MeasureHeaps();
         var warm = await Repeats.TakeMedianAsync(
-            Parts, () => MeasureAsync((calls - calls / 10) / Parts, cancel), cost => cost.Ratio);
+            Parts, () => MeasureAsync((calls - calls / 10) / Parts, cancellationToken), cost => cost.Ratio);
         var heap = MeasureHeaps().ToDictionary(late => late.Key, late => new HeapGrowth(early[late.Key], late.Value));
         notebook.StandardInput.Close();
-        await notebook.WaitForExitAsync(cancel);
+        await notebook.WaitForExitAsync(cancellationToken);
         return new NotebookCost(_called, first, warm, heap);
     });
 
@@ -91,7 +91,7 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
         return NodeProcess.Start(launch with { Variables = HeapVariables }, folder, logged);
     }
 
-    private async Task OpenStudyAsync(string person, string folder, CancellationToken cancel)
+    private async Task OpenStudyAsync(string person, string folder, CancellationToken cancellationToken)
     {
         var file = Path.Combine(folder, "study.conf");
         await File.WriteAllTextAsync(file, $$"""
@@ -102,10 +102,11 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
               explore { analyses = [regression], jobs = {{CallsOfPerson}} }
               privacy { epsilon = 2, delta = 1e-5, unplanned-jobs = {{CallsOfPerson}} }
             }
-            """, cancel);
-        using var hub = await HubEndpoint.ConnectAsync(_federation.IdentityOf(person), Silent, cancel);
+            """, cancellationToken);
+        using var hub = await HubEndpoint.ConnectAsync(_federation.IdentityOf(person), Silent, cancellationToken);
         // The hub answers when the hospitals have the study.
-        await OperatorClient.AskAsync<StudyDetails>(hub, new Researcher(hub, Silent).SignStudy(file), cancel);
+        await OperatorClient.AskAsync<StudyDetails>(
+            hub, new Researcher(hub, Silent).SignStudy(file), cancellationToken);
         foreach (var node in Hospitals.Select(hospital => HospitalNode.Read(_federation.PathOf(hospital, "node.conf"))))
             new DataOfficer(node, "officer", TimeProvider.System).Decisions.Approve(person);
     }
@@ -121,19 +122,19 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
         return Process.Start(start)!;
     }
 
-    private async Task<CallCost> MeasureAsync(int count, CancellationToken cancel)
+    private async Task<CallCost> MeasureAsync(int count, CancellationToken cancellationToken)
     {
-        var floor = await BareHost.MeasureAsync(cancel);
+        var floor = await BareHost.MeasureAsync(cancellationToken);
         var client = _last.CpuSeconds;
         var nodes = MeasureNodes();
         var clock = Stopwatch.StartNew();
-        await CallAsync(count, cancel);
+        await CallAsync(count, cancellationToken);
         return new CallCost(
             clock.Elapsed.TotalSeconds / count, (_last.CpuSeconds - client) / count, (MeasureNodes() - nodes) / count,
             floor);
     }
 
-    private async Task CallAsync(int count, CancellationToken cancel)
+    private async Task CallAsync(int count, CancellationToken cancellationToken)
     {
         for (var end = _called + count; _called < end; _called++)
         {
@@ -141,7 +142,7 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
             var isNoisy = hasNoise && _called % 2 == 1;
             var call = new Call(Study: person, _federation.IdentityOf(person), $"fit-{_called}", isNoisy);
             await _notebook.StandardInput.WriteLineAsync(JsonSerializer.Serialize(call));
-            var answer = await _notebook.StandardOutput.ReadLineAsync(cancel)
+            var answer = await _notebook.StandardOutput.ReadLineAsync(cancellationToken)
                 ?? throw new InvalidOperationException("The notebook has failed.");
             _last = JsonSerializer.Deserialize<Answer>(answer)!;
         }

@@ -28,14 +28,14 @@ internal static class Programs
     /// <summary>Runs a program to its end. No other child of this process may end meanwhile.</summary>
     /// <returns>Its processor time in seconds, and its output.</returns>
     public static async Task<(double CpuSeconds, string Output)> RunAsync(
-        ProcessStartInfo start, CancellationToken cancel)
+        ProcessStartInfo start, CancellationToken cancellationToken)
     {
         start.RedirectStandardError = true;
         var before = MeasureEndedChildren();
         using var process = Process.Start(start)!;
-        var error = process.StandardError.ReadToEndAsync(cancel);
-        var output = await process.StandardOutput.ReadToEndAsync(cancel);
-        await process.WaitForExitAsync(cancel);
+        var error = process.StandardError.ReadToEndAsync(cancellationToken);
+        var output = await process.StandardOutput.ReadToEndAsync(cancellationToken);
+        await process.WaitForExitAsync(cancellationToken);
         if (process.ExitCode != 0)
             throw new InvalidOperationException($"{start.FileName} has failed: {output}{await error}");
         return (MeasureEndedChildren() - before, output);

@@ -20,7 +20,7 @@ internal static class RegressionBench
     private const int Inputs = 20;
     private const int Hospitals = 5;
 
-    public static Task<RegressionCost> RunAsync(int rows, int repeats, CancellationToken cancel) =>
+    public static Task<RegressionCost> RunAsync(int rows, int repeats, CancellationToken cancellationToken) =>
         Programs.InFolderAsync(folder =>
         {
             var names = MadeUpTraining.NameFeatures(Inputs);
@@ -33,19 +33,23 @@ internal static class RegressionBench
                   data.query = "FROM 'patients.csv'"
                 }
                 """);
-            return Repeats.TakeMedianAsync(repeats, () => MeasureAsync(folder, rows, cancel), cost => cost.Ratio);
+            return Repeats.TakeMedianAsync(
+                repeats, () => MeasureAsync(folder, rows, cancellationToken), cost => cost.Ratio);
         });
 
-    private static async Task<RegressionCost> MeasureAsync(string folder, int rows, CancellationToken cancel)
+    private static async Task<RegressionCost> MeasureAsync(string folder, int rows, CancellationToken cancellationToken)
     {
-        var floor = await Programs.RunAsync(FloorProcess.Plan("logit", Path.Combine(folder, "patients.csv")), cancel);
+        var floor = await Programs.RunAsync(
+            FloorProcess.Plan("logit", Path.Combine(folder, "patients.csv")), cancellationToken);
         var simulation = Programs.Plan(Programs.Locate("fedactors"), "simulate", "job.conf", "--out", "out", "--fresh");
         simulation.WorkingDirectory = folder;
-        var product = await Programs.RunAsync(simulation, cancel);
+        var product = await Programs.RunAsync(simulation, cancellationToken);
 
-        var result = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(folder, "out", "result.json"), cancel))!;
+        var result =
+            JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(folder, "out", "result.json"), cancellationToken))!;
         var estimates = result["terms"]!.AsArray().Select(term => (double)term!["estimate"]!);
-        var differences = estimates.Zip(JsonSerializer.Deserialize<double[]>(floor.Output)!, (one, other) => one - other);
+        var differences =
+            estimates.Zip(JsonSerializer.Deserialize<double[]>(floor.Output)!, (one, other) => one - other);
         return new RegressionCost(rows, product.CpuSeconds, floor.CpuSeconds, differences.Max(Math.Abs));
     }
 

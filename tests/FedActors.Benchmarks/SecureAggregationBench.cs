@@ -54,7 +54,7 @@ internal sealed class SecureAggregationBench
     private SecureAggregationBench(int hospitals, int parameters, long seed)
     {
         _ids = [.. Enumerable.Range(1, hospitals).Select(number => new HospitalId($"h{number:000}"))];
-        var consortium = ThrowawayConsortium.Of(_ids);
+        var consortium = EphemeralKeys.Of(_ids);
         _signers = _ids.ToDictionary(
             id => id, id => new Signer(
                 id, consortium.SecurityOf(id).Key, consortium.Hub.Roster, SecureRandomSource.Instance));
@@ -97,7 +97,7 @@ internal sealed class SecureAggregationBench
         var generation = Time(ref generationMs, BeginGeneration);
         var survivors = _ids[(int)(dropout * _ids.Length)..];
         var offer =
-            new Offer(Id, generation.Id, generation.KeyId, Serial: 1, survivors.Length < _ids.Length, _ids, _ids);
+            new RoundOffer(Id, generation.Id, generation.KeyId, Serial: 1, survivors.Length < _ids.Length, _ids, _ids);
         var sum = offer.IsGuarded ? AddGuarded(offer, survivors) : AddDirectly(offer);
 
         var openMs = 0.0;
@@ -117,22 +117,22 @@ internal sealed class SecureAggregationBench
     private KeyGeneration BeginGeneration()
     {
         var exchanges = _ids.ToDictionary(id => id, id => new KeyExchange(_signers[id], default, 0, false, null));
-        var members = new KeyProtocol.Members(Id, [.. _ids.Select(id => exchanges[id].Hello)]);
-        var parcels = _ids.SelectMany(id => exchanges[id].Answer(members, _ids, _keys[id], _signers[id]).Parcels)
-            .ToLookup(parcel => parcel.To);
+        var members = new KeyProtocol.Members(Id, [.. _ids.Select(id => exchanges[id].Announcement)]);
+        var parcels = _ids.SelectMany(id => exchanges[id].Answer(members, _ids, _keys[id], _signers[id]).Envelopes)
+            .ToLookup(envelope => envelope.To);
         foreach (var id in _ids)
             _generations[id] = exchanges[id].Complete([.. parcels[id]], _keys[id], _signers[id]);
         return _generations[_ids[0]];
     }
 
-    private SealedSum AddDirectly(Offer offer)
+    private SealedSum AddDirectly(RoundOffer offer)
     {
         var sum = new VectorSum(WordBits, _shape.Bytes);
         ImmutableArray<Contribution> names = [.. _ids.Select(id => Add(sum, MaskDirectly(id, offer)))];
         return new SealedSum(offer, names, sum.ToVector());
     }
 
-    private Upload MaskDirectly(HospitalId id, Offer offer)
+    private Upload MaskDirectly(HospitalId id, RoundOffer offer)
     {
         var vector = new byte[_shape.Bytes];
         Fill(vector, id);
@@ -140,7 +140,7 @@ internal sealed class SecureAggregationBench
     }
 
     // All attempts share one array. Each hospital's values are written into it just before it is masked.
-    private SealedSum AddGuarded(Offer offer, ImmutableArray<HospitalId> survivors)
+    private SealedSum AddGuarded(RoundOffer offer, ImmutableArray<HospitalId> survivors)
     {
         var vector = new byte[_shape.Bytes];
         var attempts = _ids.Except(survivors).ToDictionary(id => id, Deal);
@@ -162,7 +162,7 @@ internal sealed class SecureAggregationBench
             id => Answer(() => attempts[id].Answer(new Survivors(Id, survivors), _signers[id].Key)));
         var request = new UnmaskRequest(Id, [.. signatures.ToList().Take(quorum)]);
         var responses = survivors.Select(id => Answer(() => attempts[id].Answer(request, _signers[id].Roster)));
-        var masks = new Unmasking(
+        var masks = new UnmaskingKeys(
             _ids, [.. _ids.Select(id => attempts[id].Deal.Dealer)], survivors, quorum, [.. responses]);
         return Time(ref _serverMs, () =>
         {
@@ -187,9 +187,9 @@ internal sealed class SecureAggregationBench
         return message;
     }
 
-    private Seal CreateSeal(HospitalId id, Offer offer) => new(_keys[id].Find(offer.KeyId)!, offer, _shape);
+    private SumCipher CreateSeal(HospitalId id, RoundOffer offer) => new(_keys[id].Find(offer.KeyId)!, offer, _shape);
 
-    private AttemptKeys Use(HospitalId id, Offer offer) => _generations[id].Use(offer, CreateSeal(id, offer));
+    private AttemptKeys Use(HospitalId id, RoundOffer offer) => _generations[id].Use(offer, CreateSeal(id, offer));
 
     private void Fill(byte[] vector, HospitalId id) => MemoryMarshal.AsBytes(DrawValues(id).AsSpan()).CopyTo(vector);
 

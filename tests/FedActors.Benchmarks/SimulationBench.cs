@@ -50,7 +50,7 @@ public static class SimulationBench
     private const int WarmUpRounds = 100;
 
     public static async Task<SimulationBenchResult> RunAsync(
-        int hospitals, int rounds, ModelKind kind, int repeats, CancellationToken cancel)
+        int hospitals, int rounds, ModelKind kind, int repeats, CancellationToken cancellationToken)
     {
         var sites = Enumerable.Range(0, hospitals)
             .Select(h => KeyValuePair.Create(new HospitalId($"h{h:00000}"), MadeUp((ulong)h + 1, kind)))
@@ -68,10 +68,12 @@ public static class SimulationBench
                 Model = new ModelSettings { Kind = kind, Hidden = [64], Activation = Activation.Relu },
                 Classes = 2,
             };
-        var first = await MeasureAsync(plan with { Training = training with { Rounds = WarmUpRounds } }, sites, cancel);
+        var first = await MeasureAsync(
+            plan with { Training = training with { Rounds = WarmUpRounds } }, sites, cancellationToken);
         return await Repeats.TakeMedianAsync(repeats, MeasureWithFloorAsync, result => result.Ratio);
 
-        async Task<SimulationBenchResult> MeasureWithFloorAsync() => await MeasureAsync(plan, sites, cancel) with
+        async Task<SimulationBenchResult> MeasureWithFloorAsync() =>
+            await MeasureAsync(plan, sites, cancellationToken) with
         {
             FirstClientsPerCpuSecond = first.ClientsPerCpuSecond,
             FloorClientsPerCpuSecond = MeasureFloor(plan, [.. sites.Select(site => site.Value)]),
@@ -93,26 +95,27 @@ public static class SimulationBench
     }
 
     private static async Task<SimulationBenchResult> MeasureAsync(
-        MadeUpTraining plan, ImmutableArray<KeyValuePair<HospitalId, PatientTable>> sites, CancellationToken cancel)
+        MadeUpTraining plan, ImmutableArray<KeyValuePair<HospitalId, PatientTable>> sites,
+        CancellationToken cancellationToken)
     {
         var hospitals = sites.ToDictionary(site => site.Key, site => MadeUpTraining.ToData(site.Value));
         var setup = new FederationSetup { Analyses = MadeUpTraining.Analyses, Masks = false };
         await using var federation = InProcessFederation.Start(plan.Compile(), hospitals, setup);
         // Actors start only once, so their start is not part of a round.
-        await federation.StandAsync(cancel);
+        await federation.StandAsync(cancellationToken);
         GC.Collect();
         GC.WaitForPendingFinalizers();
         var process = Process.GetCurrentProcess();
         var (cpu, bytes, gen2, watch) =
             (process.TotalProcessorTime, GC.GetTotalAllocatedBytes(precise: true), GC.CollectionCount(2),
                 Stopwatch.StartNew());
-        await federation.RunAsync(_ => { }, cancel);
+        await federation.RunAsync(_ => { }, cancellationToken);
         var wall = watch.Elapsed.TotalMilliseconds;
         process.Refresh();
         var rounds = plan.Training.Rounds;
         var clients = (double)sites.Length * rounds;
         return new SimulationBenchResult(
-            sites.Length, rounds, Names.Of(plan.Model.Kind),
+            sites.Length, rounds, EnumNames.Of(plan.Model.Kind),
             clients / (process.TotalProcessorTime - cpu).TotalSeconds,
             (GC.GetTotalAllocatedBytes(precise: true) - bytes) / clients, wall / rounds,
             process.PeakWorkingSet64 / 1e6, (double)(GC.CollectionCount(2) - gen2) / rounds);

@@ -75,7 +75,7 @@ public static class TrainingBench
         var first = CpuClock.Milliseconds - began;
         var times = @private ? CpuClock.Medians(Floor, Plain, Noisy) : CpuClock.Medians(Floor, Plain);
         return new TrainingBenchResult(
-            kind == ModelKind.Mlp ? "mlp 784-256-10" : Names.Of(kind), rows, features, batch, model.Layout.Length,
+            kind == ModelKind.Mlp ? "mlp 784-256-10" : EnumNames.Of(kind), rows, features, batch, model.Layout.Length,
             Math.Round(times[1], 3), @private ? Math.Round(times[2], 3) : null,
             @private ? Math.Round(times[2] / times[1], 2) : null)
         {
@@ -91,8 +91,8 @@ public static class TrainingBench
         void Noisy() => new PrivateTraining(plan, sums, SecureRandomSource.Instance)
             .TrainAsync(SplitAsync, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
 
-        ValueTask<IPatientVectors> SplitAsync(ReadOnlyMemory<double> point, CancellationToken stop) =>
-            data.SplitByPatientAsync(step.AskForGradients(point), stop);
+        ValueTask<IPatientVectors> SplitAsync(ReadOnlyMemory<double> point, CancellationToken cancellationToken) =>
+            data.SplitByPatientAsync(step.AskForGradients(point), cancellationToken);
     }
 
     private static PatientTable MadeUp(ImmutableArray<string> features, int rows, ModelPlan model)

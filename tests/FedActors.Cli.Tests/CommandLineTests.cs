@@ -122,7 +122,8 @@ public sealed class CommandLineTests
                 Privacy = new PrivacySummary("patient-distributed", 1.00001, 1e-5, 0.8, []),
                 Participation = new ParticipationSummary(5, 5, 0),
             },
-            Warning = new Fault(TrainingFaults.TrainingRanAway, "Training ran away.", "job.training", "Check the inputs."),
+            Warning =
+                new Fault(TrainingFaults.TrainingRanAway, "Training ran away.", "job.training", "Check the inputs."),
         };
 
         await Run(["simulate", Job], (_, _) => outcome);
@@ -382,7 +383,7 @@ public sealed class CommandLineTests
             (_, options, observer, _) =>
             {
                 _asked = options;
-                var outcome = new RunOutcome(MadeUpRun.Result, DataStory.None, MadeUpSimulation.Folder);
+                var outcome = new RunOutcome(MadeUpRun.Result, DataDescription.None, MadeUpSimulation.Folder);
                 return Task.FromResult(outcome with { Comparison = train(observer, _clock) });
             }).RunAsync(args);
     }

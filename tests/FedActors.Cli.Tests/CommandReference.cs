@@ -63,12 +63,12 @@ internal static class CommandReference
     private static string Explain(Option option) =>
         FormatLine(option, option.HasDefaultValue ? option.GetDefaultValue() : null);
 
-    private static string FormatLine(Symbol symbol, object? usual)
+    private static string FormatLine(Symbol symbol, object? defaults)
     {
         var line = $"- `{symbol.Name}`: {symbol.Description}";
         // A default that depends on the machine, such as the user's name, must be described in words.
-        if (usual is null or bool || line.Contains("Default: ", StringComparison.Ordinal))
+        if (defaults is null or bool || line.Contains("Default: ", StringComparison.Ordinal))
             return line;
-        return string.Create(CultureInfo.InvariantCulture, $"{line} Default: `{usual}`.");
+        return string.Create(CultureInfo.InvariantCulture, $"{line} Default: `{defaults}`.");
     }
 }

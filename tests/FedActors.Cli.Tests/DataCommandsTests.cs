@@ -29,7 +29,8 @@ public sealed class DataCommandsTests
         Run("predict", In("out"), "--data", In("new.csv"), "--out", In("answers.csv"), "--json");
 
         var summary = JsonNode.Parse(File.ReadAllText(In("out/summary.json")))!;
-        Assert.That(summary["alone"]!["byHospital"]!.AsArray().Select(one => (string)one!["hospital"]!), Is.EqualTo(hospitals));
+        Assert.That(
+            summary["alone"]!["byHospital"]!.AsArray().Select(one => (string)one!["hospital"]!), Is.EqualTo(hospitals));
         var answers = File.ReadAllLines(In("answers.csv")).Select(line => line.Split(',')).ToList();
         Assert.That(answers[0][..3], Is.EqualTo((string[])["age", "sex", "prediction"]));
         Assert.That(double.Parse(answers[1][2], CultureInfo.InvariantCulture), Is.InRange(0, 0.2));
@@ -77,7 +78,8 @@ public sealed class DataCommandsTests
         File.AppendAllText(In("job.dictionary.conf"), "dictionary.age.missing = [999]");
         Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
 
-        string Predict(string age) => Run("predict", In("out"), "--json", "--query", $"SELECT {age} AS age, 'F' AS sex");
+        string Predict(string age) =>
+            Run("predict", In("out"), "--json", "--query", $"SELECT {age} AS age, 'F' AS sex");
 
         Assert.That(Predict("999"), Is.EqualTo(Predict("NULL::int")));
         Assert.That(Predict("888"), Does.Contain("They count as they are"));
@@ -100,7 +102,9 @@ public sealed class DataCommandsTests
     {
         var query = "SELECT 'h' || range % 3 AS hospital, (range * 37 % 101) / 50 AS x, false AS held_out, "
             + "range * 7919 % 10007 < 15 * exp(x) AS sick FROM range(10007)";
-        File.WriteAllText(In("job.conf"), $$"""job { name = rare, target = sick, data.query = "{{query}} UNION ALL SELECT NULL, range, true, range = 0 FROM range(2)" }""");
+        File.WriteAllText(
+            In("job.conf"),
+            $$"""job { name = rare, target = sick, data.query = "{{query}} UNION ALL SELECT NULL, range, true, range = 0 FROM range(2)" }""");
         Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
         Run("predict", In("out"), "--query", $"SELECT x, sick::INT AS sick FROM ({query})", "--out", In("answers.csv"));
         var rows = File.ReadLines(In("answers.csv")).Skip(1).Select(line => line.Split(',')).ToList();
@@ -112,13 +116,15 @@ public sealed class DataCommandsTests
     [Test]
     public void A_few_patients_at_high_risk_do_not_make_the_training_for_a_rare_outcome_oscillate()
     {
-        var inputs = string.Join(", ", Enumerable.Range(1, 8).Select(k => $"hash(range * {2 * k + 31}) % 1000 / 290 + 12 * (range % 125 = 0)::INT AS x{k}"));
+        var inputs = string.Join(", ", Enumerable.Range(1, 8)
+            .Select(k => $"hash(range * {2 * k + 31}) % 1000 / 290 + 12 * (range % 125 = 0)::INT AS x{k}"));
         File.WriteAllText(In("job.conf"), $$"""
             job { name = risk, target = sick
               data.query = "SELECT 'h' || range % 3 AS hospital, {{inputs}}, range % 625 IN (0, 125) OR range % 1999 = 7 AS sick FROM range(20000)" }
             """);
         Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
-        Assert.That(File.ReadLines(In("out/rounds.jsonl")).TakeLast(20).Select(line => (double)JsonNode.Parse(line)!["loss"]!),
+        Assert.That(
+            File.ReadLines(In("out/rounds.jsonl")).TakeLast(20).Select(line => (double)JsonNode.Parse(line)!["loss"]!),
             Is.Ordered.Descending);
     }
 
@@ -138,7 +144,8 @@ public sealed class DataCommandsTests
             "--query", $"SELECT age, sex = 'M' AS male, died FROM '{In("patients.csv")}'");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, 2), (5000, 0)) t(age, male)"),
-            Does.Contain("'male' that lie far from those of the training: 1.").And.Contain("'age' that lie far from those of the training: 1."));
+            Does.Contain("'male' that lie far from those of the training: 1.")
+                .And.Contain("'age' that lie far from those of the training: 1."));
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, NULL)) t(age, male)"),
             Does.Contain("Empty cells in 'male': 1.").And.Contain("If empty means no"));
     }
@@ -193,10 +200,12 @@ public sealed class DataCommandsTests
         Directory.CreateDirectory(In("exports"));
         File.WriteAllText(In("exports/README.md"), "Exported on Monday.");
         foreach (var file in files)
-            File.WriteAllLines(file, Enumerable.Range(0, 30).Select(i => $$"""{"age": {{40 + i % 7}}, "died": {{i % 2}}}"""));
+            File.WriteAllLines(
+                file, Enumerable.Range(0, 30).Select(i => $$"""{"age": {{40 + i % 7}}, "died": {{i % 2}}}"""));
 
         Assert.That(Run(["data", "describe", .. files]), Does.Contain("60 rows, 2 columns"));
-        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"), Does.Contain("60 rows, 2 columns"));
+        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"),
+            Does.Contain("60 rows, 2 columns"));
         Run("simulate", In("job.conf"), "--set", "job.analysis=describe", "--out", In("out"));
         Assert.That(File.ReadAllText(In("job.conf")),
             Does.Contain("true) AS hospital").And.Not.Contain("participation.minimum"));
@@ -206,7 +215,8 @@ public sealed class DataCommandsTests
     public void A_prediction_repeats_the_ids_of_a_JSON_file_as_they_are()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", "--write", In("job.conf"), "--target", "died", "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
+        Run("data", "describe", "--write", In("job.conf"), "--target", "died", "--query",
+            $"SELECT age, died FROM '{In("patients.csv")}'");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
         File.WriteAllText(In("new.ndjson"), """
             {"id": "01-02-03", "case": 123456789012345678901234, "key": "AB000000-0000-0000-0000-000000000000", "age": 50}
@@ -243,7 +253,8 @@ public sealed class DataCommandsTests
     {
         Directory.CreateDirectory(Path.GetDirectoryName(In(name))!);
         File.WriteAllLines(In(name), Enumerable.Range(0, 100)
-            .Select(i => $"{40 + i % 41};{"FM"[i % 2]};{(i % 41 + i % 11 > 25 ? "yes" : "no")}").Prepend("age;sex;died"));
+            .Select(i => $"{40 + i % 41};{"FM"[i % 2]};{(i % 41 + i % 11 > 25 ? "yes" : "no")}")
+            .Prepend("age;sex;died"));
     }
 
     private static string Run(params string[] arguments)

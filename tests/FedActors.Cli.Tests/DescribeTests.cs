@@ -56,7 +56,8 @@ public sealed class DescribeTests
     [Test]
     public void The_median_of_a_small_group_can_lie_far_from_all_other_patients()
     {
-        var shown = Described("target = ill", "range < 30 AS ill, if(ill, 2550 + 30 * range, 5 + range % 20) AS x", 1000);
+        var shown =
+            Described("target = ill", "range < 30 AS ill, if(ill, 2550 + 30 * range, 5 + range % 20) AS x", 1000);
         Assert.That((double)shown["columns"]![0]!["mediansByTarget"]![1]!, Is.EqualTo(2985).Within(3).Percent);
     }
 

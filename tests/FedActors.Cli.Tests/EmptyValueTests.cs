@@ -14,11 +14,12 @@ public sealed class EmptyValueTests
     [TestCase("job", "job { name = small, target = sick, data.query = \"SELECT 1\" }")]
     [TestCase("policy", "policy { scope = ward, nominal-patients = 2000 }")]
     [TestCase("node.hub", Node + "node.role = hub")]
-    [TestCase("node.hospital", Node + "node { role = hospital, hospital.datasets.ward { query = \"SELECT 1\", dictionary.x.type = number } }")]
+    [TestCase("node.hospital",
+        Node + "node { role = hospital, hospital.datasets.ward { query = \"SELECT 1\", dictionary.x.type = number } }")]
     [Category("Slow")]
     public void Null_is_refused_for_every_key(string section, string valid)
     {
-        var defaults = section == "policy" ? Reference.Policy : Reference.Config;
+        var defaults = section == "policy" ? ReferenceConfig.Policy : ReferenceConfig.Config;
         var file = Path.GetTempFileName();
         try
         {

@@ -10,7 +10,7 @@ namespace FedActors.Cli.Tests;
 [Category("Slow")]
 public sealed class JobDraftTests
 {
-    private const string Usual = "'h' || range % 3 AS site, 18 + range % 79 AS age";
+    private const string Default = "'h' || range % 3 AS site, 18 + range % 79 AS age";
     private const string Died = "hash(range) % 3 = 0 AS died";
 
     private string _folder = "";
@@ -27,7 +27,7 @@ public sealed class JobDraftTests
     [TestCase("range % 2 AS CNSR", "--target CNSR --time age", "means the event?")]
     public void A_draft_asks_instead_of_choosing_an_outcome(string column, string options, string question)
     {
-        var (exit, _, error) = Draft($"{Usual}, {column}", options);
+        var (exit, _, error) = Draft($"{Default}, {column}", options);
 
         Assert.That(exit, Is.EqualTo(4));
         Assert.That(error, Does.Contain("FA-2077").And.Contain(question));
@@ -40,7 +40,7 @@ public sealed class JobDraftTests
     [TestCase("range * 37 % 101 AS y", "y", ModelKind.LinearRegression)]
     public void The_named_target_decides_the_model(string column, string target, ModelKind kind)
     {
-        Draft($"{Usual}, {column}", $"--target {target}");
+        Draft($"{Default}, {column}", $"--target {target}");
 
         Assert.That(Load().Plan.Model.Kind, Is.EqualTo(kind));
     }
@@ -49,7 +49,7 @@ public sealed class JobDraftTests
     [TestCase("t2", "e2")]
     public void Another_time_and_its_event_are_asked_about_and_are_no_inputs(string time, string outcome)
     {
-        var said = Draft($"{Usual}, {Died}, 50 + range * 37 % 211 AS dtime, range % 5 < 2 AS {outcome}, "
+        var said = Draft($"{Default}, {Died}, 50 + range * 37 % 211 AS dtime, range % 5 < 2 AS {outcome}, "
             + $"if({outcome}, 1 + range % 40, dtime) AS {time}", "--target died --time dtime").Error;
 
         Assert.That(said, Does.Contain($"'{time}' may be a time").And.Contain($"'{outcome}' may be another outcome"));
@@ -59,12 +59,13 @@ public sealed class JobDraftTests
     [Test]
     public void Ranges_are_rounded_outwards()
     {
-        Draft($"{Usual}, {Died}, (31 + range % 58) / 100 AS ratio", "--target died");
+        Draft($"{Default}, {Died}, (31 + range % 58) / 100 AS ratio", "--target died");
 
         var dictionary = DictionaryFile.Read(In("job.dictionary.conf"), DictionarySection.Read);
         var numbers = dictionary.Entries.Where(one => one.Type == ColumnType.Number);
 
-        Assert.That(numbers.Select(one => $"{one.Minimum} {one.Maximum} {one.Step}"), Is.EqualTo(["10 100 1", "0.3 0.9 0.01"]));
+        Assert.That(
+            numbers.Select(one => $"{one.Minimum} {one.Maximum} {one.Step}"), Is.EqualTo(["10 100 1", "0.3 0.9 0.01"]));
     }
 
     [Test]

@@ -159,7 +159,8 @@ public sealed class LedgerCommandsTests
         Assert.That(_progress.ToString(), Does.Contain("FA-6024").And.Contain("--witness"));
 
         Assert.That(await Reconcile("--epsilon", "0.5", "--delta", "1e-6"), Is.Zero);
-        Assert.That(LedgerReading.Of(Ledger).Ledger!.Spent.Epsilon, Is.EqualTo(Terms.Cost.Epsilon + 0.5).Within(1e-12));
+        Assert.That(
+            LedgerContents.Of(Ledger).Ledger!.Spent.Epsilon, Is.EqualTo(Terms.Cost.Epsilon + 0.5).Within(1e-12));
         Assert.That(await Run("privacy", "status", "--ledger", Ledger), Is.Zero);
         Assert.That(File.Exists(Ledger + ".damaged-1"));
     }
@@ -168,15 +169,16 @@ public sealed class LedgerCommandsTests
     public async Task A_head_that_is_older_than_the_records_after_the_damage_does_not_free_the_budget()
     {
         Charged(2);
-        var (newest, bytes) = (LedgerReading.Of(Ledger).Ledger!.Head, File.ReadAllBytes(Ledger));
+        var (newest, bytes) = (LedgerContents.Of(Ledger).Ledger!.Head, File.ReadAllBytes(Ledger));
         bytes[bytes.Length / 3] ^= 1;
         File.WriteAllBytes(Ledger, bytes);
         Assert.That(await Reconcile("--witness", $"2:{newest.Hash}:0:0"), Is.EqualTo((int)ExitCode.Refused));
         Assert.That(_progress.ToString(), Does.Contain("reaches record 3"));
 
-        var head = string.Create(CultureInfo.InvariantCulture, $"3:{newest.Hash}:{newest.Spent.Epsilon:R}:{newest.Spent.Delta:R}");
+        var head = string.Create(
+            CultureInfo.InvariantCulture, $"3:{newest.Hash}:{newest.Spent.Epsilon:R}:{newest.Spent.Delta:R}");
         Assert.That(await Reconcile("--witness", head), Is.Zero);
-        Assert.That(LedgerReading.Of(Ledger).Ledger!.Spent.Epsilon, Is.GreaterThanOrEqualTo(newest.Spent.Epsilon));
+        Assert.That(LedgerContents.Of(Ledger).Ledger!.Spent.Epsilon, Is.GreaterThanOrEqualTo(newest.Spent.Epsilon));
         Assert.That(await Reconcile("--witness", head), Is.EqualTo((int)ExitCode.BadInput),
             "the same head cannot be reconciled twice");
     }
@@ -188,7 +190,7 @@ public sealed class LedgerCommandsTests
         File.WriteAllBytes(Ledger, File.ReadAllBytes(Ledger)[..^5]);
         var head = string.Create(CultureInfo.InvariantCulture, $"9:{Digest.Of([9])}:{spent:R}:0");
         Assert.That(await Reconcile("--witness", head, "--shared-up-to", "0"), Is.Zero, $"{_progress}");
-        Assert.That(LedgerReading.Of(Ledger).Ledger!.Spent.Epsilon, Is.EqualTo(2 * spent).Within(1e-12));
+        Assert.That(LedgerContents.Of(Ledger).Ledger!.Spent.Epsilon, Is.EqualTo(2 * spent).Within(1e-12));
     }
 
     [Test]
@@ -225,7 +227,7 @@ public sealed class LedgerCommandsTests
         Charged(2);
         if (state == "behind")
         {
-            using var key = SiteKey.Create(SecureRandomSource.Instance);
+            using var key = SigningKey.Create(SecureRandomSource.Instance);
             using var ledger = PrivacyLedgerFile.Open(Ledger, "ward", true, out _)!;
             var newer = new LedgerHead(9, Digest.Of([9]), new PrivacyBudget(0.1, 1e-7));
             ledger.Witness(SignedLedgerHead.By(key, new HospitalId("berlin"), "ward", newer), key.Public, Now);

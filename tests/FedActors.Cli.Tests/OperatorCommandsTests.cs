@@ -123,7 +123,8 @@ public sealed class OperatorCommandsTests
 
         await federation.SubmitAsync("plain");
 
-        var view = await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(30));
+        var view = await hub.Scheduler.Ask<SchedulerProtocol.View>(
+            new SchedulerProtocol.ViewRequested(), TimeSpan.FromSeconds(30));
         var training = TrainKind.Bind(JobContext.Read(view.Jobs[0].Job.Signed.Job));
         Assert.That(training.Model.Design.Inputs.Single(), Is.EqualTo("größe (m.)"));
     }

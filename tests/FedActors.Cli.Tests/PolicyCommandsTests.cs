@@ -81,7 +81,8 @@ public sealed class PolicyCommandsTests
     public async Task A_study_has_the_level_of_its_features_and_a_new_policy_refuses_the_level_trusted(
         string study, string job, string level)
     {
-        File.WriteAllText(In("policy.conf"), "policy { scope = ward, nominal-patients = 900, maximum-access = planned }");
+        File.WriteAllText(
+            In("policy.conf"), "policy { scope = ward, nominal-patients = 900, maximum-access = planned }");
         File.WriteAllText(In("job.conf"), $$"""
             job {
               name = fit, target = y, inputs = [x]
@@ -97,7 +98,8 @@ public sealed class PolicyCommandsTests
             }
             """);
 
-        var exitCode = await Run("policy", "test", "--policy", In("policy.conf"), "--study", In("study.conf"), "--json");
+        var exitCode =
+            await Run("policy", "test", "--policy", In("policy.conf"), "--study", In("study.conf"), "--json");
 
         Assert.That(exitCode, Is.EqualTo(level == "trusted" ? 2 : 0), $"{_progress}");
         Assert.That((string?)JsonNode.Parse(_output.ToString())!["access"], Is.EqualTo(level));

@@ -7,7 +7,7 @@ namespace FedActors.Cli.Tests;
 public sealed class SmallHospitalsTests
 {
     // The noise is new in each run. This limit lies far below the runs in the sample's README.
-    private const double LeastAuroc = 0.78;
+    private const double MinAuroc = 0.78;
 
     private string _folder = null!;
 
@@ -30,7 +30,7 @@ public sealed class SmallHospitalsTests
         Assert.That((int)summary["test"]!["n"]!, Is.EqualTo(13_332));
         Assert.That((bool)summary["secureAggregation"]!["enabled"]!, Is.True);
         Assert.That((double)summary["privacy"]!["epsilon"]!, Is.InRange(2.9, 3.0));
-        Assert.That((double)summary["federated"]!["auroc"]!, Is.GreaterThan(LeastAuroc));
+        Assert.That((double)summary["federated"]!["auroc"]!, Is.GreaterThan(MinAuroc));
         Assert.That((double)summary["pooled"]!["auroc"]!, Is.EqualTo(0.812).Within(0.001));
         Assert.That((double)summary["alone"]!["mean"]!["auroc"]!, Is.EqualTo(0.70).Within(0.01));
         var failures = summary["alone"]!["byHospital"]!.AsArray().Select(one => (string?)one!["failed"]).ToList();

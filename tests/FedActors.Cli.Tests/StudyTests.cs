@@ -2,7 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace FedActors.Cli.Tests;
 
-/// <summary>A researcher runs one job several times: over parts, seeds and settings, or from an earlier result.</summary>
+/// <summary>A researcher runs one job several times: over parts, seeds and settings, or from an earlier
+/// result.</summary>
 [Category("Slow")]
 public sealed class StudyTests
 {
@@ -55,8 +56,8 @@ public sealed class StudyTests
         Assert.That(parts.Sum(part => (int)part["n"]!), Is.EqualTo(Patients));
         var values = parts.ConvertAll(part => (double)part["auroc"]!);
         var mean = values.Average();
-        // 4.30265 is the 97.5 % point of Student's distribution with two degrees of freedom. The runs share patients: Nadeau
-        // and Bengio add the ratio of test to training patients, 1/2.
+        // 4.30265 is the 97.5 % point of Student's distribution with two degrees of freedom. The runs share patients:
+        // Nadeau and Bengio add the ratio of test to training patients, 1/2.
         var half = 4.30265 * Math.Sqrt(values.Sum(value => (value - mean) * (value - mean)) / 2 * (1 / 3.0 + 1 / 2.0));
         Assert.That((double)auroc["mean"]!, Is.EqualTo(mean).Within(1e-12));
         Assert.That((double)auroc["interval"]![0]!, Is.EqualTo(mean - half).Within(1e-5));
@@ -88,7 +89,8 @@ public sealed class StudyTests
     {
         var (exit, output, error) = Simulate("--sweep", "job.inputs=[age,unknown],[age,male]", "--json");
         Assert.That(exit, Is.EqualTo(4), error);
-        Assert.That(JsonNode.Parse(output)!.AsArray().Select(row => ((string?)row!["setting"], (int)row["runs"]!, (string?)row["failed"])),
+        Assert.That(JsonNode.Parse(output)!.AsArray()
+            .Select(row => ((string?)row!["setting"], (int)row["runs"]!, (string?)row["failed"])),
             Is.EqualTo(new[] { ("job.inputs=[age,unknown]", 0, "FA-2003"), ("job.inputs=[age,male]", 1, null) }));
     }
 
@@ -119,7 +121,8 @@ public sealed class StudyTests
     public void The_table_compares_the_models_and_says_if_some_runs_lack_a_metric()
     {
         var job = Path.Combine(_folder, "job.conf");
-        File.WriteAllText(job, File.ReadAllText(job).Replace("age + range % 23 > 30", "range < 3", StringComparison.Ordinal));
+        File.WriteAllText(
+            job, File.ReadAllText(job).Replace("age + range % 23 > 30", "range < 3", StringComparison.Ordinal));
         var (exit, output, error) = Fedactors.RunHere(
             "simulate", job, "--out", Path.Combine(_folder, "out"), "--folds", "4", "--set", "job.minimum-count=1");
         Assert.That(exit, Is.Zero, error);
@@ -158,7 +161,8 @@ public sealed class StudyTests
     public void A_finished_run_gets_its_comparison_later_and_is_not_reused_for_other_held_out_patients()
     {
         var job = Path.Combine(_folder, "job.conf");
-        File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 150 AS held_out", StringComparison.Ordinal));
+        File.WriteAllText(job,
+            File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 150 AS held_out", StringComparison.Ordinal));
         Simulate();
         var model = (string?)Summary("")["weightsSha256"];
         Assert.That(Summary("")["warnings"]!.ToJsonString(), Does.Contain("FA-4033"));
@@ -166,7 +170,8 @@ public sealed class StudyTests
         Fedactors.RunHere("simulate", job, "--out", Path.Combine(_folder, "out"));
         Assert.That((double?)Summary("")["pooled"]!["auroc"], Is.GreaterThan(0.5));
 
-        File.WriteAllText(job, File.ReadAllText(job).Replace($"range({Patients})", "range(200)", StringComparison.Ordinal));
+        File.WriteAllText(
+            job, File.ReadAllText(job).Replace($"range({Patients})", "range(200)", StringComparison.Ordinal));
         // The hospitals have evaluated the model on these patients, so the journal belongs to other data.
         Assert.That(Simulate().Error, Does.Contain("FA-3003").And.Contain("--fresh"));
         Assert.That((string?)Summary("")["weightsSha256"], Is.EqualTo(model));
@@ -176,7 +181,8 @@ public sealed class StudyTests
     public void The_interval_of_a_linear_regression_follows_Students_distribution()
     {
         var job = Path.Combine(_folder, "job.conf");
-        File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 12 AS held_out", StringComparison.Ordinal));
+        File.WriteAllText(job,
+            File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 12 AS held_out", StringComparison.Ordinal));
         Simulate("--set", "job={ model.kind = linear-regression, target = age, inputs = [male] }",
             "--set", "job.training={ algorithm = newton, l2 = 0 }");
         var male = ReadLastTerm();
@@ -218,7 +224,8 @@ public sealed class StudyTests
     [TestCase(40, false)]
     public void An_input_of_few_patients_with_several_records_has_no_reliable_interval(int treated, bool warns)
     {
-        Simulate("--set", $"job.data.query=SELECT range // 8 AS patient, 'h' || patient % 3 AS hospital, patient % 41 AS age, "
+        Simulate("--set",
+            $"job.data.query=SELECT range // 8 AS patient, 'h' || patient % 3 AS hospital, patient % 41 AS age, "
             + $"patient < {treated} AS drug, hash(range) % 2 = 0 AS ill, patient > 150 AS held_out FROM range(1600)");
         Assert.That(Summary("")["warnings"]!.ToJsonString().Contains("FA-4065"), Is.EqualTo(warns));
     }
@@ -230,7 +237,8 @@ public sealed class StudyTests
     ]);
 
     private (int Exit, string Output, string Error) Simulate(params string[] options) => Fedactors.RunHere(
-        ["simulate", Path.Combine(_folder, "job.conf"), "--out", Path.Combine(_folder, "out"), "--no-comparison", .. options]);
+        ["simulate", Path.Combine(_folder, "job.conf"), "--out", Path.Combine(_folder, "out"), "--no-comparison",
+            .. options]);
 
     private JsonArray Rows(params string[] options)
     {

@@ -18,7 +18,7 @@ public sealed class WaitingForHubTests
     public void A_notebook_shows_only_the_attempts_that_fail_while_it_waits(bool isBrief, string shown)
     {
         var lines = new List<string>();
-        var news = new JobNews(new ProgressLog(lines.Add, TimeProvider.System) { IsBrief = isBrief });
+        var news = new JobWatchFilter(new ProgressLog(lines.Add, TimeProvider.System) { IsBrief = isBrief });
         var failure = new FailedAttempt("job", 1, 1, "FA-5001", "", []);
 
         news.Tell(failure, "old");

@@ -7,9 +7,9 @@ namespace FedActors.Data.Tests;
 public sealed class FindingStoreTests
 {
     private static readonly Digest First = Digest.Of("first"u8), Second = Digest.Of("second"u8);
-    private static readonly OwnFinding Far = new("'age' lies far.", "The mean is 7.") { Column = "age" };
-    private static readonly OwnFinding Heap = Far with { Text = "'age' has a heap." };
-    private static readonly CheckedMark OfFar = new(DateTimeOffset.UnixEpoch, "Ada", "Children.", [Far.Text]);
+    private static readonly LocalFinding Far = new("'age' lies far.", "The mean is 7.") { Column = "age" };
+    private static readonly LocalFinding Heap = Far with { Text = "'age' has a heap." };
+    private static readonly FindingDismissal OfFar = new(DateTimeOffset.UnixEpoch, "Ada", "Children.", [Far.Text]);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();
 

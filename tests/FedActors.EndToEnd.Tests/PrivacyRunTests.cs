@@ -105,7 +105,7 @@ public sealed class PrivacyRunTests
         foreach (var ledger in ledgers)
         {
             if (how == "locked")
-                held.Add(PrivacyLedgerFile.Open(ledger, LedgerReading.Of(ledger).Ledger!.Scope, true, out _)!);
+                held.Add(PrivacyLedgerFile.Open(ledger, LedgerContents.Of(ledger).Ledger!.Scope, true, out _)!);
             else
                 Damage(ledger);
         }

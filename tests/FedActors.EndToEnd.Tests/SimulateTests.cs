@@ -315,7 +315,8 @@ public sealed class SimulateTests
     {
         string[] command = ["simulate", Job, "--rounds", "2", "--fresh", "--out", Out()];
         Fedactors.RunHere(command);
-        Assert.That(Fedactors.RunHere("simulate", Job, "--set", "job.analysis=describe", "--out", Out()).Error, Does.Contain("FA-3003"));
+        Assert.That(Fedactors.RunHere("simulate", Job, "--set", "job.analysis=describe", "--out", Out()).Error,
+            Does.Contain("FA-3003"));
         var table = Path.Combine(Out(), "patients.csv");
         File.WriteAllText(table, "age\n70\n");
 

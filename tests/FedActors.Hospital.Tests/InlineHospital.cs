@@ -42,7 +42,7 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
         _machine ??= new HospitalMachine(Site);
         var known = Said.Count;
         if (Site.Studies is { } studies)
-            message = new HospitalMachine.BookChanged(studies.Book.Read(), message);
+            message = new HospitalMachine.StudyLogChanged(studies.StudyLog.Read(), message);
         var inputs = new Queue<(object Input, Peer Sender)>([(message, Peer.Parent)]);
         while (inputs.TryDequeue(out var next))
         {

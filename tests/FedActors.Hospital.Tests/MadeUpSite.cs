@@ -23,7 +23,7 @@ internal static class MadeUpSite
         "ward",
         [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
         Lifetime: new PrivacyBudget(10, 1e-4), PerJob: new PrivacyBudget(8, 1e-4), new CompositionRule(null, 0),
-        NominalPatients: 40, MinimumHospitals: 1, MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier,
+        NominalPatients: 40, MinimumHospitals: 1, MinimumPatients: 0, PrivacyRange.MinNoiseMultiplier,
         MaximumSamplingRate: 1, MaximumRounds: 100, MinimumSurvivors: 1, AssumedColluders: 0);
 
     /// <summary>A hospital that needs no approval, and that only trains.</summary>
@@ -32,18 +32,19 @@ internal static class MadeUpSite
         this MadeUpStudy study, IHospitalData? data = null, HospitalId? hospital = null)
     {
         var id = hospital ?? study.Roster.Hospitals[0];
-        var security = new SiteSecurity(study.Keys[id], study.Roster, SecureRandomSource.Instance);
+        var security = new SecureAggregationOptions(study.Keys[id], study.Roster, SecureRandomSource.Instance);
         return new HospitalSite(id, data ?? new MadeUpData(id), security, Plans.OnlyTraining);
     }
 
     /// <summary>Puts a job into the study, and signs it.</summary>
-    public static Permit Allow(this MadeUpStudy study, SmallJob job, bool needsAll = false)
+    public static JobAuthorization Allow(this MadeUpStudy study, SmallJob job, bool needsAll = false)
     {
-        var run = job.Within(study.Permit.Study.Plan.Name).Open();
-        var plan = study.Permit.Study.Plan with { Dataset = run.Job.Settings.Dataset, Columns = ["*"], Jobs = [] };
+        var run = job.Within(study.Authorization.Study.Plan.Name).Open();
+        var plan =
+            study.Authorization.Study.Plan with { Dataset = run.Job.Settings.Dataset, Columns = ["*"], Jobs = [] };
         var version = SignedStudy.Sign(study.Roster.Federation, plan, "ada", study.Researcher);
         var signed = new SignedJob(version.Hash, run.Compiled, run.Outline, needsAll, "ada");
-        return study.Permit with { Study = version, Job = signed.SignedBy(study.Researcher) };
+        return study.Authorization with { Study = version, Job = signed.SignedBy(study.Researcher) };
     }
 
     /// <summary>The trainer's task for a round with all hospitals of the study.</summary>
@@ -53,7 +54,8 @@ internal static class MadeUpSite
         var permit = study.Allow(job);
         var id = new RoundId(permit.Job.Job.Terms.FullName, round, attempt);
         var offer =
-            new Offer(id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, participants, participants);
+            new RoundOffer(
+                id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, participants, participants);
         return new StepExecutor.Train(offer, Derive(job, participants, round), permit, default);
     }
 

@@ -28,13 +28,13 @@ internal sealed class PlayedHub : IDisposable
     public PlayedHub(SmallJob job, int hospitals = 5, bool needsAll = false)
     {
         Study = new MadeUpStudy(MadeUpStudy.NameHospitals(hospitals));
-        Permit = Study.Allow(job, needsAll);
+        Authorization = Study.Allow(job, needsAll);
         _hospitals = Ids.ToDictionary(id => id, id => new InlineHospital(CreateSite(id)));
     }
 
     public MadeUpStudy Study { get; }
 
-    public Permit Permit { get; }
+    public JobAuthorization Authorization { get; }
 
     public ImmutableArray<HospitalId> Ids => Study.Roster.Hospitals;
 
@@ -47,7 +47,7 @@ internal sealed class PlayedHub : IDisposable
     /// <summary>The signature that the next key generation names.</summary>
     public Signature Submission { get; set; }
 
-    public RoundId Next => new(Permit.Job.Job.Terms.FullName, Sums.Count + 1, _attempt);
+    public RoundId Next => new(Authorization.Job.Job.Terms.FullName, Sums.Count + 1, _attempt);
 
     public InlineHospital this[int index] => _hospitals[Ids[index]];
 
@@ -62,7 +62,7 @@ internal sealed class PlayedHub : IDisposable
     public IWireMessage? Ask(HospitalId id, IRoundMessage message)
     {
         var answer = _hospitals[id].Receive(message).LastOrDefault();
-        return answer is SumsWanted wanted
+        return answer is SumsRequested wanted
             ? Ask(id, new Sums(wanted.Id, wanted.Round, [.. Sums.Skip(wanted.Round - 1)]))
             : answer;
     }
@@ -78,36 +78,37 @@ internal sealed class PlayedHub : IDisposable
     /// <summary>Gives a hospital the policy <c>release = reviewed</c>. Returns its book.</summary>
     public MemoryBook Review(int hospital) => Approve(hospital, MadeUpSite.Lenient with { ReviewsResults = true });
 
-    /// <summary>Gives a hospital a policy, and a book of studies in which the job is approved.</summary>
+    /// <summary>Gives a hospital a policy, and a study log in which the job is approved.</summary>
     public MemoryBook Approve(int hospital, HospitalPolicy policy)
     {
         var privacy = CreatePrivacy(policy);
         var book = new MemoryBook();
-        var keys = MemberKey.List(Permit.Study.Plan, Study.Roster);
-        book.Add(new StudyEvent.StudyReceived(default, Permit.Study, Ids[hospital]) { Keys = keys });
-        book.Add(new StudyEvent.StudyApproved(default, Permit.Study.Plan.Name, "", Permit.Snapshot, 9) { Keys = keys });
-        book.Add(new StudyEvent.JobReceived(default, Next.Job, Permit.Job));
+        var keys = MemberKey.List(Authorization.Study.Plan, Study.Roster);
+        book.Add(new StudyEvent.StudyReceived(default, Authorization.Study, Ids[hospital]) { Keys = keys });
+        book.Add(new StudyEvent.StudyApproved(
+            default, Authorization.Study.Plan.Name, "", Authorization.Snapshot, 9) { Keys = keys });
+        book.Add(new StudyEvent.JobReceived(default, Next.Job, Authorization.Job));
         book.Add(new StudyEvent.JobDecided(default, Next.Job, "officer", IsApproved: true, ""));
         book.Add(new StudyEvent.ScopeRecorded(default, PrivacyScope.Identify(privacy.Ledger!.Ledger), "", ""));
         var site = this[hospital].Site;
         this[hospital].Site = site with
         {
             Privacy = privacy,
-            Studies = new SiteStudies(book, new StudyReader(Plans.OnlyTraining), TimeProvider.System),
+            Studies = new HospitalStudies(book, new StudyReader(Plans.OnlyTraining), TimeProvider.System),
         };
         return book;
     }
 
-    public KeyProtocol.HelloWanted WantHello() =>
-        new(Next, ++_tickets, Permit.Job.Hash, NominalPatients: 0, Ledgers: []) { Submission = Submission };
+    public KeyProtocol.AnnouncementRequested WantAnnouncement() =>
+        new(Next, ++_tickets, Authorization.Job.Hash, NominalPatients: 0, Ledgers: []) { Submission = Submission };
 
     public void BeginGeneration(params ImmutableArray<HospitalId> members)
     {
-        var wanted = WantHello();
+        var wanted = WantAnnouncement();
         var list = new KeyProtocol.Members(
-            Next, [.. members.Select(id => Ask<KeyProtocol.HelloSent>(id, wanted).Hello)]);
+            Next, [.. members.Select(id => Ask<KeyProtocol.AnnouncementSent>(id, wanted).Announcement)]);
         var keys = members.Select(id => Ask<KeyProtocol.Keys>(id, list)).ToList();
-        var parcels = keys.SelectMany(sent => sent.Parcels).ToLookup(parcel => parcel.To);
+        var parcels = keys.SelectMany(sent => sent.Envelopes).ToLookup(envelope => envelope.To);
         foreach (var id in members)
             Ask(id, new KeyProtocol.AllKeys(Next, keys[0].Generation, [.. parcels[id]]));
         Generation = keys[0];
@@ -121,7 +122,7 @@ internal sealed class PlayedHub : IDisposable
         if (Generation is null)
             BeginGeneration(Ids);
         _attempt++;
-        var offer = new Offer(
+        var offer = new RoundOffer(
             Next, Generation!.Generation, Generation.KeyId, ++_serial, isGuarded, Ids, invited.IsEmpty ? Ids : invited);
         return new Offered(offer, OfferStage.Confirmed) { Previous = Sums.LastOrDefault() };
     }
@@ -140,17 +141,17 @@ internal sealed class PlayedHub : IDisposable
             offer.Id, [.. all.Select(id => Ask<Consistency>(id, new Survivors(offer.Id, all)))]);
         ImmutableArray<UnmaskResponse> responses = [.. all.Select(id => Ask<UnmaskResponse>(id, request))];
         return Add(
-            offer, uploads, new Unmasking(all, [.. deals.Select(deal => deal.Dealer)], all, all.Length, responses));
+            offer, uploads, new UnmaskingKeys(all, [.. deals.Select(deal => deal.Dealer)], all, all.Length, responses));
     }
 
     /// <summary>Commits rounds with these hospitals; empty for all.</summary>
     public void RunRounds(int rounds, params ImmutableArray<HospitalId> invited)
     {
         for (var round = 0; round < rounds; round++)
-            Sums.Add(Collect(MakeOffer(Permit.Job.ChooseQuorum(Ids).AllowsDropouts(Ids), invited)));
+            Sums.Add(Collect(MakeOffer(Authorization.Job.ChooseQuorum(Ids).AllowsDropouts(Ids), invited)));
     }
 
-    public static Inbox PackInbox(Offer offer, List<Deal> deals, HospitalId holder)
+    public static Inbox PackInbox(RoundOffer offer, List<Deal> deals, HospitalId holder)
     {
         var position = offer.Invited.IndexOf(holder);
         var envelopes = deals.Where(deal => deal.Hospital != holder).Select(deal => deal.Envelopes[position]);
@@ -169,11 +170,11 @@ internal sealed class PlayedHub : IDisposable
     public SecretKey StealKey(int index, Digest id)
     {
         var keys = new JobKeys();
-        keys.Import(this[index].Site.Store.Read(Next.Job, KeptFile.Keys)![0]);
+        keys.Import(this[index].Site.Store.Read(Next.Job, JobFileKind.Keys)![0]);
         return keys.Find(id)!;
     }
 
-    private static SealedSum Add(Offer offer, List<Upload> uploads, Unmasking? masks)
+    private static SealedSum Add(RoundOffer offer, List<Upload> uploads, UnmaskingKeys? masks)
     {
         var sum = new VectorSum(uploads[0].Vector.WordBits, (int)uploads[0].Vector.Words.Length);
         foreach (var upload in uploads)
@@ -185,13 +186,13 @@ internal sealed class PlayedHub : IDisposable
 
     private HospitalSite CreateSite(HospitalId id)
     {
-        var site = Study.CreateSite(hospital: id) with { FixedPermit = Permit };
-        return Permit.Job.Outline.HasNoise ? site with { Privacy = CreatePrivacy(MadeUpSite.Lenient) } : site;
+        var site = Study.CreateSite(hospital: id) with { FixedAuthorization = Authorization };
+        return Authorization.Job.Outline.HasNoise ? site with { Privacy = CreatePrivacy(MadeUpSite.Lenient) } : site;
     }
 
-    private static SitePrivacy CreatePrivacy(HospitalPolicy policy)
+    private static HospitalPrivacyOptions CreatePrivacy(HospitalPolicy policy)
     {
         var ledger = PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch);
-        return new SitePrivacy(policy, ledger, null, SecureRandomSource.Instance, TimeProvider.System);
+        return new HospitalPrivacyOptions(policy, ledger, null, SecureRandomSource.Instance, TimeProvider.System);
     }
 }

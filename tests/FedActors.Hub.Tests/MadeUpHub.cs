@@ -37,14 +37,14 @@ internal sealed class MadeUpHub(ImmutableArray<HospitalId> hospitals) : IHospita
     /// <summary>The events of a direct round with all hospitals of the state, from its offer to its commit.</summary>
     /// <param name="stored">What each hospital says about its stored state.</param>
     public static FederationEvent[] RunRound(
-        FederationState state, SealedVector vector, int[]? stored = null, long mostBytes = 0)
+        FederationState state, SealedVector vector, int[]? stored = null, long maxBytes = 0)
     {
         var all = state.Roster;
-        var offer = new Offer(state.Next, default, default, state.Serial + 1, IsGuarded: false, all, all);
+        var offer = new RoundOffer(state.Next, default, default, state.Serial + 1, IsGuarded: false, all, all);
         var made = new FederationEvent.OfferMade(DateTimeOffset.UnixEpoch, offer);
         var sum = new SealedSum(offer, [.. all.Select(Contribute)], vector);
         var ended = new SupervisionProtocol.RoundClosed(sum, Iteration: 0, [.. stored ?? new int[all.Length]], []);
-        return [made, state.Apply(made).Commit(ended, ledgers: [], all, mostBytes, made.At)];
+        return [made, state.Apply(made).Commit(ended, ledgers: [], all, maxBytes, made.At)];
     }
 
     /// <summary>The first events of the job "job".</summary>

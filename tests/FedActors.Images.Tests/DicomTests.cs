@@ -38,7 +38,8 @@ public sealed class DicomTests
     public void A_compressed_file_gives_the_pixels_of_the_original(string compressed, string original, float tolerance)
     {
         var (picture, expected) = (FramesOf(compressed).Single(), Single(TestDicom.File(original)));
-        Assert.That((picture.Width, picture.Height, picture.Channels), Is.EqualTo((40, 32, original == "colour" ? 3 : 1)));
+        Assert.That(
+            (picture.Width, picture.Height, picture.Channels), Is.EqualTo((40, 32, original == "colour" ? 3 : 1)));
         Assert.That(picture.Values.Zip(expected.Values, (value, other) => Math.Abs(value - other)).Max(),
             Is.LessThanOrEqualTo(tolerance));
     }
@@ -57,7 +58,8 @@ public sealed class DicomTests
     public void Numbers_that_JPEG_overshoots_stay_in_their_range()
     {
         var picture = Single(TestDicom.File("jpeg-extended-edge"));
-        Assert.That(Enumerable.Range(0, 16).SelectMany(y => Enumerable.Range(0, y).Select(x => picture.Values[16 * y + x])),
+        Assert.That(
+            Enumerable.Range(0, 16).SelectMany(y => Enumerable.Range(0, y).Select(x => picture.Values[16 * y + x])),
             Is.All.LessThan(.5));
     }
 
@@ -81,7 +83,8 @@ public sealed class DicomTests
         var file = TestDicom.Row("MONOCHROME2", 5, 12, [0, 1000, 1024, 1050, 4095],
             (Intercept, "DS", "-1024"), (Slope, "DS", "1"), (Centre, "DS", "0\\40"), (Width, "DS", "101\\400"));
         Assert.That(Single(file).Values, Is.EqualTo(new[] { 0, .265f, .505f, .765f, 1 }).Within(1e-5));
-        Assert.That(Single(file, new GreyWindow(1000, 2001)).Values, Is.EqualTo(new[] { 0, 0, .00025f, .01325f, 1 }).Within(1e-5));
+        Assert.That(Single(file, new GreyWindow(1000, 2001)).Values,
+            Is.EqualTo(new[] { 0, 0, .00025f, .01325f, 1 }).Within(1e-5));
     }
 
     [Test]
@@ -98,8 +101,10 @@ public sealed class DicomTests
     [Test]
     public void Each_frame_can_have_its_own_scale()
     {
-        byte[] Frame(string slope) => Item(TestDicom.Element(0x0028_9145, "SQ", Item(TestDicom.Element(0x0028_1053, "DS", slope))));
-        var file = TestDicom.Row("MONOCHROME2", 1, 12, [25, 25], (0x0028_0008, "IS", "2"), (Centre, "DS", "50.5"), (Width, "DS", "101"),
+        byte[] Frame(string slope) =>
+            Item(TestDicom.Element(0x0028_9145, "SQ", Item(TestDicom.Element(0x0028_1053, "DS", slope))));
+        var file = TestDicom.Row(
+            "MONOCHROME2", 1, 12, [25, 25], (0x0028_0008, "IS", "2"), (Centre, "DS", "50.5"), (Width, "DS", "101"),
             (0x5200_9230, "SQ", (byte[])[.. Frame("1"), .. Frame("3")]));
         Assert.That(ImageReader.Read(file, 8, null, out _)!.Select(frame => frame.Values[0]),
             Is.EqualTo(new[] { .25f, .75f }).Within(1e-5));
@@ -114,11 +119,13 @@ public sealed class DicomTests
         Assert.That(() => Single(file), Throws.TypeOf<NotSupportedException>().With.Message.Not.Contain("SMITH"));
     }
 
-    private static byte[] Item(byte[] elements) => [0xfe, 0xff, 0x00, 0xe0, .. BitConverter.GetBytes(elements.Length), .. elements];
+    private static byte[] Item(byte[] elements) =>
+        [0xfe, 0xff, 0x00, 0xe0, .. BitConverter.GetBytes(elements.Length), .. elements];
 
     [Test]
     public void Inverted_greys_are_turned_back() =>
-        Assert.That(Single(TestDicom.Row("MONOCHROME1", 3, 8, [0, 51, 255])).Values, Is.EqualTo(new[] { 1, .8f, 0 }).Within(1e-6));
+        Assert.That(Single(TestDicom.Row("MONOCHROME1", 3, 8, [0, 51, 255])).Values,
+            Is.EqualTo(new[] { 1, .8f, 0 }).Within(1e-6));
 
     [Test]
     public void Numbers_may_have_a_sign() =>
@@ -153,25 +160,29 @@ public sealed class DicomTests
         using (var deflate = new DeflateStream(file, CompressionLevel.Optimal, leaveOpen: true))
             deflate.Write(new byte[65 << 20]);
 
-        Assert.That(() => Single(file.ToArray()), Throws.TypeOf<InvalidDataException>().With.Message.Contain("unpacks"));
+        Assert.That(
+            () => Single(file.ToArray()), Throws.TypeOf<InvalidDataException>().With.Message.Contain("unpacks"));
     }
 
     [Test]
     public void A_slope_may_have_a_decimal_comma_but_must_be_a_number()
     {
         static byte[] With(string slope) =>
-            TestDicom.Row("MONOCHROME2", 1, 12, [50], (Centre, "DS", "50.5"), (Width, "DS", "101"), (Slope, "DS", slope));
+            TestDicom.Row(
+                "MONOCHROME2", 1, 12, [50], (Centre, "DS", "50.5"), (Width, "DS", "101"), (Slope, "DS", slope));
         Assert.That(Single(With("0,5")).Values[0], Is.EqualTo(.25f).Within(1e-5));
         Assert.That(() => Single(With("half")), Throws.TypeOf<InvalidDataException>());
     }
 
     [Test]
     public void A_window_that_needs_a_modality_lookup_table_is_refused() => Assert.That(
-        () => Single(TestDicom.Row("MONOCHROME2", 1, 12, [50], (0x0028_3000, "SQ", Item(TestDicom.Element(0x0028_3004, "LO", "HU")))), new GreyWindow(0, 100)),
+        () => Single(TestDicom.Row("MONOCHROME2", 1, 12, [50],
+            (0x0028_3000, "SQ", Item(TestDicom.Element(0x0028_3004, "LO", "HU")))), new GreyWindow(0, 100)),
         Throws.TypeOf<NotSupportedException>());
 
     [Test]
-    public void A_JPEG_stream_without_its_end_is_damaged([Values("jpeg-baseline", "jpeg-extended", "jpeg-lossless")] string name)
+    public void A_JPEG_stream_without_its_end_is_damaged(
+        [Values("jpeg-baseline", "jpeg-extended", "jpeg-lossless")] string name)
     {
         var file = TestDicom.File(name);
         file.AsSpan(file.AsSpan().LastIndexOf((ReadOnlySpan<byte>)[0xff, 0xd9]) - 40, 42).Clear();
@@ -191,7 +202,8 @@ public sealed class DicomTests
     [TestCase("YBR_FULL", new[] { 76, 85, 255, 76, 85, 255 })]
     [TestCase("YBR_FULL_422", new[] { 76, 76, 85, 255 })]
     public void Brightness_and_two_colours_become_red_green_and_blue(string colours, int[] red) =>
-        Assert.That(Single(TestDicom.Row(colours, 2, 8, red)).Values, Is.EqualTo(new[] { 1, 0, 0, 1f, 0, 0 }).Within(.01));
+        Assert.That(
+            Single(TestDicom.Row(colours, 2, 8, red)).Values, Is.EqualTo(new[] { 1, 0, 0, 1f, 0, 0 }).Within(.01));
 
     [Test]
     public void Each_frame_is_a_picture()
@@ -208,7 +220,8 @@ public sealed class DicomTests
         Assert.That(facts.HasBurntInText);
     }
 
-    /// <summary>Group 0002 describes the file, and group 0028 the image. Others have names, dates and numbers.</summary>
+    /// <summary>Group 0002 describes the file, and group 0028 the image. Others have names, dates and
+    /// numbers.</summary>
     [Test]
     public void Only_tags_about_the_file_and_the_image_are_kept() =>
         Assert.That(Enum.GetValues<DicomTag>().Select(tag => (uint)tag >> 16), Is.All.AnyOf(0x0002u, 0x0028u));
@@ -249,5 +262,6 @@ public sealed class DicomTests
         }
     }
 
-    private static Picture Single(byte[] file, GreyWindow? window = null) => ImageReader.Read(file, 8, window, out _)!.Single();
+    private static Picture Single(byte[] file, GreyWindow? window = null) =>
+        ImageReader.Read(file, 8, window, out _)!.Single();
 }

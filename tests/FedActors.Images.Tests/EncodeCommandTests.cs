@@ -79,7 +79,8 @@ public sealed class EncodeCommandTests
         Assert.That(exit, Is.Zero);
         Assert.That(Rows(), Has.Length.EqualTo(1));
         Assert.That(output, Does.Contain("Files skipped: 4\n").And.Contain("not an image: empty.dcm, notes.txt\n")
-            .And.Match("damaged: .*: lost.png\n").And.Contain("not supported: JPIP, pixels on a server (1.2.840.10008.1.2.4.94): new.dcm\n"));
+            .And.Match("damaged: .*: lost.png\n")
+            .And.Contain("not supported: JPIP, pixels on a server (1.2.840.10008.1.2.4.94): new.dcm\n"));
     }
 
     [Test]
@@ -162,11 +163,14 @@ public sealed class EncodeCommandTests
         using var files = new ImageFiles(_images, _table);
         using var encoder = new Encoder(_encoder);
         var done = 0;
-        Assert.That(() => ImageEncoding.Run(files, encoder, null, _table, count => { done = count; stop.Cancel(); }, stop.Token),
+        Assert.That(() =>
+            ImageEncoding.Run(files, encoder, null, _table, count => { done = count; stop.Cancel(); }, stop.Token),
             Throws.InstanceOf<OperationCanceledException>());
         Assert.That(File.Exists(_table), Is.False);
-        Assert.That(ImageEncoding.Run(files, encoder, null, _table, _ => { }, default).Kept, Is.EqualTo(done).And.InRange(1, 249));
-        Assert.That(Directory.GetFiles(_folder).Select(Path.GetFileName), Is.EquivalentTo(new[] { "means.onnx", "table.parquet" }));
+        Assert.That(ImageEncoding.Run(files, encoder, null, _table, _ => { }, default).Kept,
+            Is.EqualTo(done).And.InRange(1, 249));
+        Assert.That(Directory.GetFiles(_folder).Select(Path.GetFileName),
+            Is.EquivalentTo(new[] { "means.onnx", "table.parquet" }));
         Assert.That(Rows(), Has.Length.EqualTo(250));
         Assert.That(whole, Is.Not.Empty);
     }
@@ -337,7 +341,8 @@ public sealed class EncodeCommandTests
 
     private (string File, float Mean)[] Rows() => Query($"SELECT file, round(f1, 5)::FLOAT FROM '{_table}'");
 
-    private float[] Numbers() => [.. Query($"SELECT file, unnest([f1, f2, f3]) FROM '{_table}'").Select(row => row.Mean)];
+    private float[] Numbers() =>
+        [.. Query($"SELECT file, unnest([f1, f2, f3]) FROM '{_table}'").Select(row => row.Mean)];
 
     private static (string File, float Mean)[] Query(string sql)
     {

@@ -8,12 +8,14 @@ public sealed class PictureTests
 {
     [Test]
     public void Enlarging_a_picture_interpolates_between_pixels() =>
-        Assert.That(new Picture(2, 1, 1, [0, 1]).Resize(4, 1).Values, Is.EqualTo(new[] { 0, .25f, .75f, 1 }).Within(1e-6));
+        Assert.That(
+            new Picture(2, 1, 1, [0, 1]).Resize(4, 1).Values, Is.EqualTo(new[] { 0, .25f, .75f, 1 }).Within(1e-6));
 
     /// <summary>Numbers of Pillow's BILINEAR filter: a new pixel counts all old ones that it covers.</summary>
     [Test]
     public void Shrinking_a_picture_averages_pixels() =>
-        Assert.That(new Picture(1, 6, 1, [0, 0, 0, 1, 1, 1]).Resize(1, 2).Values, Is.EqualTo(new[] { .125f, .875f }).Within(1e-6));
+        Assert.That(new Picture(1, 6, 1, [0, 0, 0, 1, 1, 1]).Resize(1, 2).Values,
+            Is.EqualTo(new[] { .125f, .875f }).Within(1e-6));
 
     [Test]
     public void Channels_stay_apart() =>
@@ -25,7 +27,8 @@ public sealed class PictureTests
     public void Sixteen_bits_are_kept(ImageFormat format)
     {
         ushort[] greys = [0, 1, 2, 65535];
-        var picture = Read(ImageCodecs.Encode([.. greys.SelectMany(BitConverter.GetBytes)], 4, 1, PixelFormat.Gray16, format));
+        var picture =
+            Read(ImageCodecs.Encode([.. greys.SelectMany(BitConverter.GetBytes)], 4, 1, PixelFormat.Gray16, format));
         Assert.That(picture.Values, Is.EqualTo(greys.Select(grey => grey / 65535f)));
     }
 

@@ -35,7 +35,8 @@ public sealed class PretrainedWeightsTests
         var onnx = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx"));
         float[] image = [.. Enumerable.Range(0, 3 * Size * Size).Select(DrawPixel)];
         using (var file = File.Create(Path.Combine(_folder, "weights.safetensors")))
-            Safetensors.Write(file, PretrainedWeights.Layout, MemoryMarshal.AsBytes<float>(PretrainedWeights.Read(onnx)));
+            Safetensors.Write(
+                file, PretrainedWeights.Layout, MemoryMarshal.AsBytes<float>(PretrainedWeights.Read(onnx)));
         var lastBlock = PretrainedWeights.ReadLayers(onnx).TakeLast(2);
         Write("last-block", [.. lastBlock.SelectMany(layer => layer.Filters.Concat(layer.Shifts))]);
         Write("image", image);

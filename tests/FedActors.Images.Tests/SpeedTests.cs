@@ -32,7 +32,8 @@ public sealed class SpeedTests
 
         var own = Environment.CpuUsage.TotalTime - start - alone;
         File.Delete(table);
-        Console.WriteLine($"{own.TotalMilliseconds / compared:0.0} ms an image, {alone / own:0.00} of ONNX Runtime alone");
+        Console.WriteLine(
+            $"{own.TotalMilliseconds / compared:0.0} ms an image, {alone / own:0.00} of ONNX Runtime alone");
         Assert.That(alone / own, Is.AtLeast(.85));
     }
 }

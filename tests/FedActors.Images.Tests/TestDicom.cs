@@ -15,7 +15,8 @@ internal static class TestDicom
         Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(File("jpeg-ls")).Replace("1.2.4.80", "1.2.4.94"));
 
     /// <summary>A row of pixels.</summary>
-    /// <param name="pixels">The samples of the pixels, 8 bits each, or 16 if <paramref name="bits"/> is above 8.</param>
+    /// <param name="pixels">The samples of the pixels, 8 bits each, or 16 if <paramref name="bits"/> is above
+    /// 8.</param>
     public static byte[] Row(
         string colours, int width, int bits, int[] pixels, params (uint Tag, string Kind, object Value)[] others)
     {
@@ -35,11 +36,13 @@ internal static class TestDicom
         return
         [
             .. new byte[128], .. "DICM"u8, .. Element(0x0002_0010, "UI", DicomSyntax.ExplicitLittleEndian),
-            .. elements.OrderBy(element => element.Tag).SelectMany(element => Element(element.Tag, element.Kind, element.Value)),
+            .. elements.OrderBy(element => element.Tag)
+            .SelectMany(element => Element(element.Tag, element.Kind, element.Value)),
         ];
     }
 
-    public static byte[] Words(params int[] words) => [.. words.SelectMany(word => new[] { (byte)word, (byte)(word >> 8) })];
+    public static byte[] Words(params int[] words) =>
+        [.. words.SelectMany(word => new[] { (byte)word, (byte)(word >> 8) })];
 
     public static byte[] Element(uint tag, string kind, object value)
     {

@@ -8,7 +8,8 @@ internal static class TestEncoder
     /// <summary>An encoder that returns the mean of each channel.</summary>
     /// <param name="shape">The input's shape, with -1 for any length.</param>
     public static byte[] Means(params int[] shape) => shape is [_, _, _, 1 or 3]
-        ? Model(shape, Node("Transpose", "image", "turned", Ints("perm", 0, 3, 1, 2)), Node("GlobalAveragePool", "turned", "means"))
+        ? Model(shape, Node("Transpose", "image", "turned", Ints("perm", 0, 3, 1, 2)),
+            Node("GlobalAveragePool", "turned", "means"))
         : Model(shape, Node("GlobalAveragePool", "image", "means"));
 
     /// <summary>A model that returns its input.</summary>
@@ -62,7 +63,8 @@ internal static class TestEncoder
     private static byte[] Tensor(string name, int[]? shape)
     {
         var lengths = shape?.SelectMany((length, i) => Part(1, length < 0 ? Text(2, $"any{i}") : Number(1, length)));
-        return [.. Text(1, name), .. Part(2, Part(1, [.. Number(1, 1), .. lengths is null ? [] : Part(2, [.. lengths])]))];
+        return [.. Text(1, name),
+            .. Part(2, Part(1, [.. Number(1, 1), .. lengths is null ? [] : Part(2, [.. lengths])]))];
     }
 
     private static byte[] Text(int field, string text) => Part(field, Encoding.ASCII.GetBytes(text));

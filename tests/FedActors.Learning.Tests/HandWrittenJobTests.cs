@@ -48,7 +48,8 @@ public sealed class HandWrittenJobTests
     [TestCase("model", """{"run":"train.py"}""", "FA-1008 job.model.run")]
     [TestCase("model", """{"features":["x0"]}""", "FA-1003 job.model.features")]
     [TestCase("model", """{"kind":"script","run":"t.py","tensors":["w x"]}""", "FA-1004 job.model.start")]
-    [TestCase("model", """{"kind":"script","run":"/usr/lib/python3/t.py","tensors":["w 1"]}""", "FA-1006 job.model.run")]
+    [TestCase(
+        "model", """{"kind":"script","run":"/usr/lib/python3/t.py","tensors":["w 1"]}""", "FA-1006 job.model.run")]
     [TestCase("inputs", """[null]""", "FA-1004 job.inputs")]
     [TestCase("inputs", """["secret"]""", "FA-2071 job.inputs")]
     [TestCase("inputs", """["x0","X0"]""", "FA-1009 job.inputs")]
@@ -136,7 +137,8 @@ public sealed class HandWrittenJobTests
 
     [Test]
     public void A_job_without_noise_cannot_show_an_epsilon() =>
-        Assert.That(Name(Honest.With(new PrivacyPlan(PrivacyMode.Off, Epsilon: 0.1))), Is.EqualTo("FA-1005 job.privacy"));
+        Assert.That(
+            Name(Honest.With(new PrivacyPlan(PrivacyMode.Off, Epsilon: 0.1))), Is.EqualTo("FA-1005 job.privacy"));
 
     [Test]
     public void A_job_inherits_the_scales_of_the_earlier_model()
@@ -149,10 +151,12 @@ public sealed class HandWrittenJobTests
 
     private static IEnumerable<TestCaseData> ForgedInputs() =>
     [
-        new(Decide(design => design with { Inputs = ["x1", "stage"], Columns = [new("x1", ColumnType.Number), design.Columns[1]] })) { TestName = "The hub cannot name another column" },
+        new(Decide(design => design with { Inputs = ["x1", "stage"], Columns =
+            [new("x1", ColumnType.Number), design.Columns[1]] })) { TestName = "The hub cannot name another column" },
         new(Decide(design => design with { Formula = "y ~ x0 + stage" })) { TestName = "The hub cannot drop rows" },
         new(Decide(design => design with { Features = [] })) { TestName = "The hub cannot leave a scale open" },
-        new(Decide(design => design with { Columns = [design.Columns[0], design.Columns[1] with { Values = ["a", "b", "rare"] }] })) { TestName = "The hub cannot add a value" },
+        new(Decide(design => design with { Columns = [design.Columns[0],
+            design.Columns[1] with { Values = ["a", "b", "rare"] }] })) { TestName = "The hub cannot add a value" },
         new("[") { TestName = "The hub cannot send a damaged description" },
         new("") { TestName = "The hub cannot send weights without their inputs" },
     ];
@@ -196,11 +200,13 @@ public sealed class HandWrittenJobTests
     {
         var job = Open.Bind();
         var design = job.Model.Design;
-        return job.With(change(design with { Features = design.Features.SetItem(0, new Feature("x0", 60, 10)) })).Description;
+        return job.With(change(design with { Features = design.Features.SetItem(0, new Feature("x0", 60, 10)) }))
+            .Description;
     }
 
     private static SmallJob Inheriting(string description) =>
-        Open.StartingFrom("earlier") with { Start = new JobStart(Weights, Inheritance.Write(description, null)!, 0) };
+        Open.StartingFrom(
+            "earlier") with { Start = new JobStart(Weights, WarmStartMetadata.Write(description, null)!, 0) };
 
     private static string? Name(SmallJob job) => job.FindFaults().Select(Name).FirstOrDefault();
 

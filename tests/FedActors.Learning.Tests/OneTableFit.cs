@@ -13,7 +13,7 @@ internal static class OneTableFit
     {
         var weights = new RegressionWeights(model.Layout, new TargetPlan());
         var scales = ColumnScales.Keep(weights.Likelihood.Columns);
-        var method = new FitMethod(weights.Likelihood) { L2 = l2, Scaled = scales, MostInSearch = 500 };
+        var method = new FitMethod(weights.Likelihood) { L2 = l2, Scaled = scales, MaxInSearch = 500 };
         var search = method.Run(weights.Tabulate(patients)).Search!;
         Assert.That(search.Status, Is.EqualTo(FitStatus.Converged));
         return weights.ToWeights(search.Point, isPenalised: l2 > 0);

@@ -50,19 +50,20 @@ public sealed class CountsAbove(int revision = 1) : AnalysisKind<CountsAboveSett
 
     private sealed class Counting(SumStep step) : IAnalysis
     {
-        public Disclosure Limits { get; } = new(MostRounds: 1)
+        public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
         {
             Columns = ["x"],
             Sums = ["two counts"],
-            MostCells = 2,
+            MaxCells = 2,
             Noise = step.Noise is { } noise ? [noise] : [],
         };
 
-        public Step? NextStep(State state) => state.Sums == 0 ? step : null;
+        public Step? NextStep(AnalysisState state) => state.Sums == 0 ? step : null;
 
-        public State Update(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
+        public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
+            state.With(new Counts(sum.Totals[0], sum.Totals[1]));
 
-        public JobResult Finish(State state, JobResult result)
+        public JobResult Finish(AnalysisState state, JobResult result)
         {
             var (low, high) = state.Find<Counts>()!;
             ResultRow[] rows = [new(["low"], [low]), new(["high"], [high])];

@@ -225,13 +225,13 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void The_page_names_duration_and_failure_and_marks_unplanned_jobs_as_a_special_risk()
     {
-        var first = Passage.Clean($"{ApprovalPage.Write(Officer.Decisions.Approve("trial"))}");
+        var first = PageSection.Clean($"{ApprovalPage.Write(Officer.Decisions.Approve("trial"))}");
         Receive("trial", plan => plan with { Version = 2, Reason = "More.", UnplannedJobs = 3 });
 
-        var second = Passage.Clean($"{ApprovalPage.Write(Officer.Review("trial"))}");
+        var second = PageSection.Clean($"{ApprovalPage.Write(Officer.Review("trial"))}");
 
-        Assert.That(first, Does.Contain(AccessWords.SideChannels).And.Not.Contain("UNPLANNED JOBS"));
-        Assert.That(second, Does.Contain(AccessWords.SideChannels).And.Contain("Access level: private")
+        Assert.That(first, Does.Contain(AccessLevelText.SideChannels).And.Not.Contain("UNPLANNED JOBS"));
+        Assert.That(second, Does.Contain(AccessLevelText.SideChannels).And.Contain("Access level: private")
             .And.Contain("UNPLANNED JOBS NEW. Up to 3 jobs").And.Contain("Unplanned jobs Now \"3\". Before: \"0\"."));
     }
 
@@ -250,8 +250,8 @@ public sealed class DataOfficerTests : IDisposable
         var review = Officer.Glance("small");
 
         Assert.That(review.Waiting.Count(), Is.EqualTo(waiting));
-        Assert.That(Passage.Clean($"{ApprovalPage.Describe(review, review.Read("extra"))[^1]}"),
-            Does.Contain(AccessWords.SideChannels));
+        Assert.That(PageSection.Clean($"{ApprovalPage.Describe(review, review.Read("extra"))[^1]}"),
+            Does.Contain(AccessLevelText.SideChannels));
     }
 
     [Test]
@@ -421,9 +421,9 @@ public sealed class DataOfficerTests : IDisposable
         // The refusal is the last line.
         File.WriteAllLines(book, isMissing ? lines[..^1] : [.. lines[..^1], "{"]);
 
-        Assert.That(new StudyBookFile(Node.Data).Read().Damage?.Number, Is.EqualTo(HospitalFaults.StudyBookUnusable));
+        Assert.That(new StudyLogFile(Node.Data).Read().Damage?.Number, Is.EqualTo(HospitalFaults.StudyLogUnusable));
         Assert.That(FindRefusal(() => Officer.Decisions.Approve("trial")),
-            Is.EqualTo(HospitalFaults.StudyBookUnusable));
+            Is.EqualTo(HospitalFaults.StudyLogUnusable));
     }
 
     [Test]
@@ -432,7 +432,7 @@ public sealed class DataOfficerTests : IDisposable
         Officer.Decisions.Approve("trial");
         var path = In("state/studies/book.jsonl");
         var lines = File.ReadAllLines(path);
-        var book = new StudyBookFile(Node.Data);
+        var book = new StudyLogFile(Node.Data);
 
         File.WriteAllLines(path, lines[..^1]);
         Assert.That(book.Read().Damage, Is.Not.Null);
@@ -447,7 +447,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.WriteAllText(In("state/studies/000001.json"), "{}");
 
-        Assert.That(new StudyBookFile(Node.Data).Read().Damage?.What, Does.EndWith("of an earlier version."));
+        Assert.That(new StudyLogFile(Node.Data).Read().Damage?.What, Does.EndWith("of an earlier version."));
     }
 
     [Test]
@@ -475,7 +475,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.AppendAllText(Node.File, "\nnode.hospital.maximum-access = planned");
 
-        var page = Passage.Clean(ShowJob("trained", ""));
+        var page = PageSection.Clean(ShowJob("trained", ""));
 
         Assert.That(page, Does.Match("^Study trained, version 1: refused Access level: trusted These people and .* "
             + "TRAINING WITHOUT NOISE This model can contain your patients' rows.* Warnings FA-8132"));
@@ -538,7 +538,7 @@ public sealed class DataOfficerTests : IDisposable
         var job = MadeUpStudy.Wrap(review.Plan.Jobs[0], review.Asked.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "second.new", job));
         var known = upgraded.Glance("second");
-        Assert.That(new JobStanding(known.Reader, known.Study, known.Study.Jobs[0], null).IsPlanned, Is.False);
+        Assert.That(new JobApprovalStatus(known.Reader, known.Study, known.Study.Jobs[0], null).IsPlanned, Is.False);
     }
 
     [Test]
@@ -588,18 +588,18 @@ public sealed class DataOfficerTests : IDisposable
         Add(new StudyEvent.StudyReceived(Now, study, hospitals[0]));
     }
 
-    private void Add(StudyEvent @event) => new StudyBookFile(Node.Data).Write(_ => @event);
+    private void Add(StudyEvent @event) => new StudyLogFile(Node.Data).Write(_ => @event);
 
     private void HearHub(DateTimeOffset time)
     {
-        var watch = new ClockWatch(Node.Data, _clock);
+        var watch = new ClockMonitor(Node.Data, _clock);
         watch.Compare(time);
         watch.Save();
     }
 
     private void RunNode(int days)
     {
-        var watch = new ClockWatch(Node.Data, _clock);
+        var watch = new ClockMonitor(Node.Data, _clock);
         watch.Save();
         _clock.Advance(TimeSpan.FromDays(days));
         watch.Save();

@@ -140,7 +140,7 @@ public sealed class FederationTests : IAsyncDisposable
         await hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(submit, TimeSpan.FromSeconds(60));
 
         async Task<string> Jobs() => string.Concat(
-            (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(),
+            (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(),
                 TimeSpan.FromSeconds(60))).Jobs);
         Assert.That(Jobs, Does.Contain("job study.small, which has not ended yet").After(60_000, 200));
     }
@@ -286,7 +286,7 @@ public sealed class FederationTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         server.Kill();
         await _federation.StartHospital(SmallFederation.Hospitals[2]);
-        Assert.That(() => StorageTrouble.Of(hub.System).Now, Is.Not.Null.After(60_000, 50));
+        Assert.That(() => StorageHealth.Of(hub.System).Now, Is.Not.Null.After(60_000, 50));
         server.Restart();
 
         // The job scheduler stops while its database is away, and a question in that time gets no answer.

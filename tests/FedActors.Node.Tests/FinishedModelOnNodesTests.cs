@@ -38,7 +38,7 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
         await StartAsync(SmallFederation.PrivacySection);
         await Federation.Study.ProposeAsync();
         var fit = Federation.WriteJob("fit", "training.algorithm = newton");
-        Research($"job run {fit} --study {OpenStudy.Usual} --out {In("fit")}");
+        Research($"job run {fit} --study {OpenStudy.Default} --out {In("fit")}");
         WriteTest("test");
         Propose("table", "analysis = describe", study: "jobs = [test.conf]");
         Directory.Delete(In("fit"), recursive: true);

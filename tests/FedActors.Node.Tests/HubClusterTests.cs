@@ -251,7 +251,8 @@ public sealed class HubClusterTests : IAsyncDisposable
 
         var leader = await await Task.WhenAny(Leading(second), Leading(third));
 
-        Assert.That(leader.Operators!.Nodes().Select(node => node.Status == "missing"), Is.EqualTo([false, false, true]));
+        Assert.That(
+            leader.Operators!.Nodes().Select(node => node.Status == "missing"), Is.EqualTo([false, false, true]));
     }
 
     private static async Task<NodeHost> Leading(NodeHost node)

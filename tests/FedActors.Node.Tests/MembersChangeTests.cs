@@ -52,7 +52,7 @@ public sealed class MembersChangeTests
             Is.EqualTo(office.Federation.State.List.Version).After(60_000, 50));
         await federation.Brake.AdvanceToAsync(7);
 
-        var question = new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted());
+        var question = new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsRequested());
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(question, Timeout);
         await stop.CancelAsync();
         await rome;

@@ -32,7 +32,7 @@ public sealed class NetworkApprovalTests : IDisposable
         var node = WriteNode("");
         var job = Compile(keys);
         var study = new SignedStudy(default, Plan with { Jobs = [job] }, "rita", new(new byte[Signature.Size]));
-        new StudyBookFile(node.Data).Write(_ => new StudyEvent.StudyReceived(default, study, Plan.Hospitals[0]));
+        new StudyLogFile(node.Data).Write(_ => new StudyEvent.StudyReceived(default, study, Plan.Hospitals[0]));
 
         var page = ApprovalPage.Write(new DataOfficer(node, "Dr. Ode", TimeProvider.System).Glance(Plan.Name));
 

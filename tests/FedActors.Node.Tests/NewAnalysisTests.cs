@@ -31,7 +31,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     private readonly List<NodeHost> _nodes = [];
     private readonly Dictionary<string, DataOfficer> _officers = [];
     private SignedStudy _study = null!;
-    private NodePlan _paris = null!;
+    private NodeOptions _paris = null!;
 
     private NodeHost Hub => _nodes[0];
 
@@ -59,7 +59,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         // A fifth of the patients has x >= 8. The noise of a total has a deviation of about 4.
         Assert.That(result.FindTable("counts")!.Rows.Select(row => row.Values[0]),
             Is.EqualTo((double[])[1200, 300]).Within(50));
-        var report = PageText.Read(Pages.Render(result));
+        var report = PageText.Read(PageRenderer.Render(result));
         Assert.That(report, Does.Contain("Counts").And.Contain("high").And.Contain("with ε ≤ 2 "));
         Assert.That(report, Does.Not.Contain("No noise").And.Not.Contain("No random noise"));
         foreach (var hospital in SmallFederation.Hospitals)

@@ -226,7 +226,8 @@ public sealed class NewKeyTests : StudyFixture
         var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Job;
         using var author = Office.Open(person);
         var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
-        var signed = new SignedJob(study.Hash, job, outline, NeedsAll: !outline.HasNoise, person).SignedBy(author.SiteKey);
+        var signed = new SignedJob(study.Hash, job, outline, NeedsAll: !outline.HasNoise, person)
+            .SignedBy(author.SiteKey);
         var submit = new SchedulerProtocol.Submit(signed, "test.conf");
         await hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(submit, TimeSpan.FromSeconds(60));
     }

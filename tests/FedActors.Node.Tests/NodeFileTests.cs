@@ -105,7 +105,8 @@ public sealed class NodeFileTests
         yield return Case(Hub("strategy = static-quorum"), InputFaults.UnknownKey, "node.hub.cluster.strategy");
         yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", RuntimeFaults.AddressMalformed,
             "node.hub.address");
-        yield return Case(Hospital("", "without-noise = refuse"), InputFaults.UnknownKey, "node.hospital.without-noise");
+        yield return Case(
+            Hospital("", "without-noise = refuse"), InputFaults.UnknownKey, "node.hospital.without-noise");
         yield return Case(Hospital("", "hub = [\"a b:1\"]"), RuntimeFaults.AddressMalformed, "node.hospital.hub");
         yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", RuntimeFaults.AddressMalformed,
             "node.hub.listen");

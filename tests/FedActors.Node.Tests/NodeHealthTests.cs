@@ -104,7 +104,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         _federation.WritePolicy("bonn", hasLedger: false);
         await _federation.StartHospital("bonn", $"{SmallFederation.PrivacySection}\n{Management(out var port)}");
         var at = Locate(port);
-        var heard = _federation.Office.PathOf("bonn", "state", HubContact.HeardMark);
+        var heard = _federation.Office.PathOf("bonn", "state", HubConnectivity.HeardMark);
 
         var (status, reasons) = await Get(at, "readyz");
         Assert.That(status, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
@@ -217,7 +217,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That((await node.Health.CheckAsync(default)).Single().What,
             Is.EqualTo($"Hospitals cannot connect: port {_federation.Office.Port} is closed."));
 
-        StorageTrouble.Of(node.System).Begin(new IOException("database or disk is full"));
+        StorageHealth.Of(node.System).Begin(new IOException("database or disk is full"));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])[JobFaults.HubNotReady, RuntimeFaults.DiskLow]));
     }
@@ -236,7 +236,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         server.Kill();
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])[PeerFaults.DatabaseUnreachable]));
-        StorageTrouble.Of(node.System).Begin(new TimeoutException("An operator's command failed meanwhile."));
+        StorageHealth.Of(node.System).Begin(new TimeoutException("An operator's command failed meanwhile."));
         server.Restart();
         Assert.That(await node.Health.CheckAsync(default), Is.Empty);
     }

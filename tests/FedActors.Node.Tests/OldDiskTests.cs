@@ -66,7 +66,7 @@ public sealed class OldDiskTests : StudyFixture
         Copy(Office.PathOf("paris"), Monday);
         await Federation.StartAsync(NodeOf("paris"));
         Federation.WritePolicy("paris", "maximum-access = private", hasLedger: false);
-        var book = new StudyBookFile(Office.PathOf("paris", "state"));
+        var book = new StudyLogFile(Office.PathOf("paris", "state"));
         Assert.That(() => book.Read().Rules, Has.Count.EqualTo(2).After(60_000, 50));
         var berlin = new WitnessFile(Office.PathOf("berlin", "state"), _ => { });
         Assert.That(() => berlin.Read().Select(head => head.RulesAt),

@@ -115,7 +115,7 @@ public sealed class PeopleTests : IAsyncDisposable
     public void Each_command_has_exactly_the_roles_that_the_audit_has_checked()
     {
         var commands = OperatorPalette.All.GroupBy(
-            command => string.Join('+', command.Roles.Order().Select(Names.Of)),
+            command => string.Join('+', command.Roles.Order().Select(EnumNames.Of)),
             command => $"{command.Group} {command.Name}");
 
         Assert.That(commands.Select(same => $"{same.Key}: {string.Join(", ", same)}"), Is.EquivalentTo((string[])
@@ -137,12 +137,12 @@ public sealed class PeopleTests : IAsyncDisposable
     {
         Role[] roles = [Role.Researcher, Role.Operator, Role.Auditor];
         foreach (var role in roles)
-            Office.Enrol(role, Names.Of(role));
+            Office.Enrol(role, EnumNames.Of(role));
         await _federation.StartHub("");
 
         foreach (var role in roles)
         {
-            using var person = ConnectAs(Names.Of(role));
+            using var person = ConnectAs(EnumNames.Of(role));
             foreach (var command in OperatorPalette.All)
             {
                 var fault = await CallAsync(person, command);
@@ -231,7 +231,7 @@ public sealed class PeopleTests : IAsyncDisposable
         Assert.That(hub.Operators!.Requests!.List(), Is.Empty);
 
         Task<bool> JoinAsync(string name) => MembershipClient.JoinAsync(
-            new IdentityFolder(Office.IdentityOf(name)), [], ProxyPlan.OfSystem, later, CancellationToken.None);
+            new IdentityFolder(Office.IdentityOf(name)), [], ProxyOptions.OfSystem, later, CancellationToken.None);
     }
 
     [Test]
@@ -304,7 +304,7 @@ public sealed class PeopleTests : IAsyncDisposable
     private HttpClient Connect(X509Certificate2 own)
     {
         using var hub = Office.Open("hub");
-        var http = HubTls.CreateClient(() => own, hub.Members.Root, hub.Certificate.Equals, ProxyPlan.OfSystem);
+        var http = HubTls.CreateClient(() => own, hub.Members.Root, hub.Certificate.Equals, ProxyOptions.OfSystem);
         http.BaseAddress = new Uri($"https://127.0.0.1:{Office.Port}/");
         return http;
     }

@@ -116,10 +116,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(((string[])["small", "second"]).Select(_federation.ReadResult), Has.None.Null);
 
         static LoadedTrainer LoadWithoutMemory(
-            ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] key, SnapshotFolder snapshots)
+            ImmutableArray<DatasetOptions> datasets, RunnerOptions runnerOptions, byte[] key, SnapshotFolder snapshots)
         {
-            var data = new MadeUpData(new HospitalId("paris")) { OnRead = () => throw new InsufficientMemoryException() };
-            return HospitalTrainers.Load(datasets, programs, key, snapshots) with { Data = data };
+            var data =
+                new MadeUpData(new HospitalId("paris")) { OnRead = () => throw new InsufficientMemoryException() };
+            return HospitalTrainers.Load(datasets, runnerOptions, key, snapshots) with { Data = data };
         }
     }
 
@@ -179,7 +180,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
             job.Signed.Job with { Start = new JobStart(NominalPatients: job.NominalPatients) },
             AnalysisCatalog.BuiltIn.Create);
         Assert.That(run.Job.Patients, Is.EqualTo(total));
-        var begun = new StudyBookFile(_federation.Office.PathOf("paris", "state")).Read().FindJob("study.small")!.Begun;
+        var begun = new StudyLogFile(_federation.Office.PathOf("paris", "state")).Read().FindJob("study.small")!.Begun;
         Assert.That(run.Hash, Is.EqualTo(begun!.Plan));
     }
 
@@ -285,7 +286,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Deadline);
 
     private static async Task<SchedulerProtocol.JobView> ViewJob(NodeHost hub) =>
-        (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), Deadline)).Jobs.Single();
+        (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), Deadline))
+            .Jobs.Single();
 
     private static void WaitForIncident(NodeHost hub, string job) => Assert.That(
         () => hub.Operators!.JobAsync(job, default).Result.Job.Reason ?? "",

@@ -12,7 +12,7 @@ public sealed class RequestGuardTests
     public async Task An_unexpected_error_is_logged_and_answered_with_its_cause_but_without_its_message()
     {
         var log = new ErrorLog();
-        var guard = new RequestGuard(_ => throw new InvalidOperationException("secret"), plan: null!, log);
+        var guard = new RequestGuard(_ => throw new InvalidOperationException("secret"), options: null!, log);
         await using var services = new ServiceCollection().AddLogging().BuildServiceProvider();
         using var body = new MemoryStream();
         var context = new DefaultHttpContext { RequestServices = services };

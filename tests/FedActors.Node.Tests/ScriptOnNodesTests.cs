@@ -36,7 +36,8 @@ public sealed class ScriptOnNodesTests : StudyFixture
         foreach (var hospital in StudyHospitals)
         {
             var variable = hospital == "rome" ? ", environments.default.variables.FAILS = 1" : "";
-            await Federation.StartAsync(Federation.WriteHospital(hospital, "", SmallFederation.PythonEnvironment + variable));
+            await Federation.StartAsync(
+                Federation.WriteHospital(hospital, "", SmallFederation.PythonEnvironment + variable));
         }
         await File.WriteAllTextAsync(In("train.py"), Script);
         await using (var start = File.Create(In("start.safetensors")))
@@ -60,7 +61,8 @@ public sealed class ScriptOnNodesTests : StudyFixture
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending pending").After(60_000, 50));
         ApproveEverywhere(version: 2);
 
-        var failed = Fedactors.RunHere("job", "run", In("adds.conf"), "--study", "trial", "--identity", Office.Researcher,
+        var failed =
+            Fedactors.RunHere("job", "run", In("adds.conf"), "--study", "trial", "--identity", Office.Researcher,
             "--out", In("second"));
         Assert.That(failed.Error, Does.Contain("FA-4050").And.Contain("No module named 'steps'"));
     }

@@ -42,7 +42,7 @@ public sealed class SteeredFitOnNodesTests
             Assert.That(incidents.Open.Single().ToFault().Number, Is.EqualTo(HospitalFaults.FitSteered));
             Assert.That(incidents.Stopping, Is.Empty);
             var needs = await new WaitingApprovals(NodeFile.Read(config), TimeProvider.System).ListAsync(default);
-            Assert.That(needs.Select(need => need.Kind), Is.EqualTo(["incident"]));
+            Assert.That(needs.Select(alert => alert.Kind), Is.EqualTo(["incident"]));
         }
         var findings = await new Doctor(TimeProvider.System, HospitalTrainers.Load).ExamineAsync(honest[0]);
         Assert.That(findings.Select(finding => finding.Code), Does.Contain(HospitalFaults.FitSteered.Code()));

@@ -47,7 +47,7 @@ public sealed class StudyOnNodesTests : StudyFixture
         await StartAsync();
         Propose("table", "analysis = describe");
         using var author = Office.Open(LocalFederation.Researcher);
-        var doubling = Enumerable.Range(1, 60).Select(k => new Definition($"v{k}", $"v{k - 1} + v{k - 1}"));
+        var doubling = Enumerable.Range(1, 60).Select(k => new NamedExpression($"v{k}", $"v{k - 1} + v{k - 1}"));
         var plan = StudyFile.Read(In("study.conf"));
         plan = plan with { Version = 2, Reason = "More.", Variables = [new("v0", "x"), .. doubling] };
         var signed = SignedStudy.Sign(author.Roster.Federation, plan, author.Name, author.SiteKey);

@@ -27,7 +27,7 @@ public sealed class WrongClockTests : IAsyncDisposable
             await NodeHistory.WaitFor(node, "FA-7099");
 
         Assert.That(ListSnapshots(plan), Has.Length.EqualTo(1));
-        Assert.That(ClockWatch.Read(plan.Data).IsWrong);
+        Assert.That(ClockMonitor.Read(plan.Data).IsWrong);
     }
 
     [Test]
@@ -73,17 +73,17 @@ public sealed class WrongClockTests : IAsyncDisposable
         Assert.That((await client.GetAsync("studies/study")).Html, Does.Contain("FA-2074"));
     }
 
-    private static async Task<ConsoleClient> LogInAsync(NodePlan plan)
+    private static async Task<ConsoleClient> LogInAsync(NodeOptions options)
     {
-        var client = new ConsoleClient(LoginLinks.OfNode(plan.Data, TimeProvider.System).Issue("ada")!);
+        var client = new ConsoleClient(LoginLinks.OfNode(options.Data, TimeProvider.System).Issue("ada")!);
         await client.LogInAsync();
         return client;
     }
 
-    private static string[] ListSnapshots(NodePlan plan) =>
-        Directory.GetFiles(HospitalPatients.LocateSnapshots(plan.AsHospital()).Path, "*.rows");
+    private static string[] ListSnapshots(NodeOptions options) =>
+        Directory.GetFiles(HospitalPatients.LocateSnapshots(options.AsHospital()).Path, "*.rows");
 
-    private NodePlan ApproveStudy(int daysLeft)
+    private NodeOptions ApproveStudy(int daysLeft)
     {
         var plan = NodeFile.Read(_federation.WriteHospital("berlin"));
         var earlier = new ShiftedClock(TimeProvider.System) { Ahead = TimeSpan.FromDays(-10) };
@@ -93,7 +93,7 @@ public sealed class WrongClockTests : IAsyncDisposable
         using var berlin = _federation.Office.Open("berlin");
         var keys = MemberKey.List(study.Plan, berlin.Roster);
         var received = new StudyEvent.StudyReceived(earlier.GetUtcNow(), study, new("berlin")) { Keys = keys };
-        new StudyBookFile(plan.Data).Write(_ => received);
+        new StudyLogFile(plan.Data).Write(_ => received);
         new DataOfficer(plan.AsHospital(), "officer", earlier).Decisions.Approve(study.Plan.Name);
         return plan;
     }

@@ -11,11 +11,12 @@ public sealed class EvaluatorTests
     private const int Rows = 900;
 
     [Test]
-    public void The_AUROC_and_its_interval_are_those_of_the_rows([Values(1, 3)] int each, [Values(0.1, 6)] double spread)
+    public void The_AUROC_and_its_interval_are_those_of_the_rows(
+        [Values(1, 3)] int each, [Values(0.1, 6)] double spread)
     {
         var scores = Draw(1, Rows / each).SelectMany(score => Enumerable.Repeat(score - 0.5, each)).ToArray();
         var risks = Array.ConvertAll(scores, score => 1 / (1 + Math.Exp(1 - spread * score)));
-        double[] labels = [.. Draw(2).Select((lot, row) => lot < risks[row] ? 1 : 0)];
+        double[] labels = [.. Draw(2).Select((patientHash, row) => patientHash < risks[row] ? 1 : 0)];
         int[] patients = [.. Enumerable.Range(0, Rows).Select(row => row / each)];
         var rows = new Predictions(risks, Outcomes.Binary(labels)) { Patients = patients };
 
@@ -33,7 +34,7 @@ public sealed class EvaluatorTests
     public void The_macro_AUROC_and_its_interval_are_those_of_the_rows()
     {
         double[] shares = [.. Draw(1, 3 * Rows).Chunk(3).SelectMany(own => own.Select(one => one / own.Sum()))];
-        double[] labels = [.. Draw(2).Select((lot, row) => lot < shares[3 * row] ? 0 : 1 + row % 2)];
+        double[] labels = [.. Draw(2).Select((patientHash, row) => patientHash < shares[3 * row] ? 0 : 1 + row % 2)];
         var rows = new Predictions(shares, Outcomes.Class(labels, 3));
 
         var result = Test(rows);
@@ -48,7 +49,7 @@ public sealed class EvaluatorTests
         var rows = new Predictions(Draw(1), Outcomes.Real([.. Draw(1).Zip(Draw(2), (a, b) => a + b / 3)]));
 
         var labels = rows.Truth.Labels.ToArray();
-        var error = Draw(2).Average(lot => lot * lot / 9);
+        var error = Draw(2).Average(patientHash => patientHash * patientHash / 9);
         var variance = labels.Average(label => label * label) - Math.Pow(labels.Average(), 2);
         Assert.That(Test(rows).Metrics!.Rmse, Is.EqualTo(Math.Sqrt(error)).Within(1e-12));
         Assert.That(Test(rows).Metrics!.RSquared, Is.EqualTo(1 - error / variance).Within(1e-12));
@@ -57,7 +58,7 @@ public sealed class EvaluatorTests
     [Test]
     public void The_C_index_with_ties_is_that_of_all_pairs([Values] bool entersLate)
     {
-        var hazards = Array.ConvertAll(Draw(1), lot => Math.Round(lot, 1));
+        var hazards = Array.ConvertAll(Draw(1), patientHash => Math.Round(patientHash, 1));
         double[] times = [.. Draw(2).Select((lot, row) => Math.Ceiling(20 * lot / (1 + hazards[row])))];
         double[]? entries = entersLate ? [.. Draw(3).Select((lot, row) => Math.Floor(lot * times[row]))] : null;
         var truth = Outcomes.Survival(times, Array.ConvertAll(Draw(4), Math.Round), entries: entries);

@@ -23,7 +23,7 @@ public static class MadeUpRun
 
     public static ImmutableArray<string> Hospitals { get; } = ["amsterdam", "berlin", "madrid", "milan", "paris"];
 
-    public static CaseWords Words { get; } = new("malignant", "malignant cases", "biopsies");
+    public static CaseNouns Words { get; } = new("malignant", "malignant cases", "biopsies");
 
     public static RunSummary Summary { get; } = new(
         "breast-tumour", 1, "fedavg", 5, 60, 31, 3.125,
@@ -92,7 +92,7 @@ public static class MadeUpRun
     /// <summary>The content of a simulation's report.</summary>
     public static ReportView Show(RunSummary summary)
     {
-        var story = new DataStory(
+        var story = new DataDescription(
             "Breast tumours: five hospitals", Words.Positive, Words.Plural, Words.Case, "CC BY 4.0", "");
         var counts = Hospitals.Zip([16, 2, 38, 28, 6], (name, cases) => new HospitalCounts(name, 40, cases));
         var simulation = new ComparisonView(summary, Rounds, [.. counts], "fedactors simulate job.conf --seed 1");

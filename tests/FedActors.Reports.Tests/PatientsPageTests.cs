@@ -84,7 +84,8 @@ public sealed class PatientsPageTests
     public void Each_class_of_the_target_has_a_column_with_its_size()
     {
         var age = Statistics.Columns[0] with { MediansByTarget = [50, 54, 57], KnownByTarget = [90, 50, 40] };
-        var page = Render(Statistics with { Target = "arm", Groups = [new("A", 100), new("B", 60), new("C", 40)], Columns = [age] });
+        var page = Render(
+            Statistics with { Target = "arm", Groups = [new("A", 100), new("B", 60), new("C", 40)], Columns = [age] });
         var table = ReportTests.Table(page, "Characteristic");
         Assert.That(table[0][1..5],
             Is.EqualTo(["All patients (n = 200)", "arm: A (n = 100)", "arm: B (n = 60)", "arm: C (n = 40)"]));
@@ -111,16 +112,18 @@ public sealed class PatientsPageTests
         const string evil = "<b onload=\"x()\">&'";
         var page = Render(
             Statistics with { Columns = [Statistics.Columns[0] with { Column = evil, Unit = evil }], Target = evil },
-            story: new DataStory(evil, evil, evil, evil, evil, evil));
+            description: new DataDescription(evil, evil, evil, evil, evil, evil));
         Assert.That(page, Does.Not.Contain("<b on"));
         Assert.That(PageText.Read(page), Does.Contain(evil));
         Assert.That(Regex.Matches(page, """\bsrc\s*=|href="(?!#)|url\(|https?:|<script"""), Is.Empty);
     }
 
-    private static string Render(PatientStatistics statistics, JobResult? result = null, DataStory? story = null)
+    private static string Render(
+        PatientStatistics statistics, JobResult? result = null, DataDescription? description = null)
     {
-        story ??= new DataStory("Breast tumours", "malignant", "malignant cases", "biopsies", "CC BY 4.0", "");
+        description ??= new DataDescription(
+            "Breast tumours", "malignant", "malignant cases", "biopsies", "CC BY 4.0", "");
         var published = PublishedStatistics.Add(statistics, [], result ?? Empty);
-        return Pages.Render(new ReportView(published, story));
+        return PageRenderer.Render(new ReportView(published, description));
     }
 }

@@ -94,7 +94,8 @@ public sealed class ReportTests
     [Test]
     public void Patients_who_were_left_out_are_on_the_page_with_the_reason()
     {
-        Assert.That(PageText.Read(Page), Does.Contain("31 of 600 biopsies were left out.").And.Contain("'file' has a value of its own"));
+        Assert.That(PageText.Read(Page),
+            Does.Contain("31 of 600 biopsies were left out.").And.Contain("'file' has a value of its own"));
         Assert.That(Table(Page, "Hospital", "Biopsies")[1], Is.EqualTo((string[])["paris", "31", "no value in 'age'"]));
     }
 
@@ -142,7 +143,7 @@ public sealed class ReportTests
                     [new HospitalPrivacy("berlin", 1.23411, 1e-5, 8)]),
         };
         var result = MadeUpRun.Result with { Privacy = new("patient-local") { Epsilon = 2.00001, Delta = 1e-5 } };
-        var text = PageText.Read(Pages.Render(MadeUpRun.Show(summary) with { Result = result }));
+        var text = PageText.Read(PageRenderer.Render(MadeUpRun.Show(summary) with { Result = result }));
         Assert.That(text,
             Does.Contain("ε ≤ 2.001 and δ ≤ 1e-5").And.Contain("berlin1.2351e-58").And.Not.Contain("Nothing limits"));
     }
@@ -177,9 +178,9 @@ public sealed class ReportTests
             Alone = AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = evil }]),
             Privacy = new PrivacySummary(evil, 1, 1e-5, 1, [new HospitalPrivacy(evil, 1, 1e-5, 1)]),
         };
-        var page = Pages.Render(MadeUpRun.Show(summary) with
+        var page = PageRenderer.Render(MadeUpRun.Show(summary) with
         {
-            Story = new DataStory(evil, evil, evil, evil, evil, evil),
+            Story = new DataDescription(evil, evil, evil, evil, evil, evil),
             Result = MadeUpRun.Result with { Job = evil, Warnings = [new(evil, evil)], Steps = [new(evil, 1, [evil])] },
         });
 
@@ -191,12 +192,12 @@ public sealed class ReportTests
     [Test]
     public void Without_words_of_the_job_the_label_of_the_target_names_the_outcome()
     {
-        var view = MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataStory.None };
-        Assert.That(PageText.Read(Pages.Render(view)),
+        var view = MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataDescription.None };
+        Assert.That(PageText.Read(PageRenderer.Render(view)),
             Does.Contain("369 held-out patients (122 cases with “malignant”, 247 others)"));
 
         var labelled = view with { Result = view.Result.AddLabel("malignant", "Carcinoma") };
-        Assert.That(PageText.Read(Pages.Render(labelled)), Does.Contain("Cases with “Carcinoma” missed"));
+        Assert.That(PageText.Read(PageRenderer.Render(labelled)), Does.Contain("Cases with “Carcinoma” missed"));
     }
 
     [Test]
@@ -247,7 +248,7 @@ public sealed class ReportTests
     {
         var view = MadeUpRun.Show(MadeUpRun.Summary);
 
-        var page = Pages.Render(view with { Comparison = view.Comparison! with { Test = MadeUpRun.Result } });
+        var page = PageRenderer.Render(view with { Comparison = view.Comparison! with { Test = MadeUpRun.Result } });
 
         Assert.That(Regex.Count(page, "<figure|<table"), Is.EqualTo(Regex.Count(Page, "<figure|<table")));
     }
@@ -317,7 +318,8 @@ public sealed class ReportTests
     [Test]
     public void Plots_have_text_that_people_read_and_colours_that_follow_the_screen()
     {
-        var plots = PageText.Parse(Page).Descendants().Where(element => element.Attribute("role")?.Value == "img").ToList();
+        var plots = PageText.Parse(Page).Descendants().Where(element => element.Attribute("role")?.Value == "img")
+            .ToList();
         foreach (var plot in plots)
         {
             Assert.That(Labels(plot), Has.Length.InRange(8, 30).And.None.Empty);
@@ -346,10 +348,10 @@ public sealed class ReportTests
             Assert.That(dots[i], Is.EqualTo(first.At + (auroc - first.Value) * perUnit).Within(0.2));
     }
 
-    private static string Render(RunSummary summary) => Pages.Render(MadeUpRun.Show(summary));
+    private static string Render(RunSummary summary) => PageRenderer.Render(MadeUpRun.Show(summary));
 
     // The report of a real federation.
-    private static string Render(JobResult result) => Pages.Render(result);
+    private static string Render(JobResult result) => PageRenderer.Render(result);
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
@@ -360,7 +362,8 @@ public sealed class ReportTests
     /// Returns the cells of the table whose header starts with these texts. Cells with graphics are left out.
     /// </summary>
     internal static string[][] Table(string page, params string[] head) =>
-        PageText.Parse(page).Descendants("table").Select(table => (string[][])[.. table.Descendants("tr").Select(row => (string[])
+        PageText.Parse(page).Descendants("table")
+            .Select(table => (string[][])[.. table.Descendants("tr").Select(row => (string[])
                 [.. row.Elements().Where(cell => cell.Attribute("class")?.Value != "drawn")
                     .Select(cell => cell.Value.Replace("\u00a0=\u00a0", " = "))])])
             .First(rows => rows[0].Take(head.Length).SequenceEqual(head));

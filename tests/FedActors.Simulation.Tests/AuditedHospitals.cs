@@ -114,7 +114,7 @@ internal sealed class AuditedHospitals : IDisposable
         var folder = Directory.CreateDirectory(Path.Combine(_folder, $"node-{_runs++}")).FullName;
         var source = new PatientSource($"SELECT {SelectRows()} WHERE {Place} = {hospital}", "node.conf");
         var dictionary = new DataDictionary(JobContext.Read(Read("analysis = describe")).Dictionary);
-        var programs = new HospitalPrograms([], folder, _ => { });
+        var programs = new RunnerOptions([], folder, _ => { });
         var snapshots = new SnapshotFolder(folder, _ => { });
         var data = HospitalTrainers.Load([], programs, new byte[32], snapshots).Data;
         return new WatchedData(name, data, PaperStudy.StoreSnapshot(new(snapshots), source, dictionary), _answers);
@@ -127,8 +127,8 @@ internal sealed class AuditedHospitals : IDisposable
         : IHospitalData
     {
         public async ValueTask<IJobData> OpenAsync(
-            HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) =>
-            new WatchedJob(name, (JobPatients)await data.OpenAsync(hospital, job, rows, stop), answers);
+            HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken) =>
+            new WatchedJob(name, (JobPatients)await data.OpenAsync(hospital, job, rows, cancellationToken), answers);
 
         public ValueTask DisposeAsync() => data.DisposeAsync();
     }
@@ -140,15 +140,17 @@ internal sealed class AuditedHospitals : IDisposable
 
         public Readiness Check(IQuestion question) => patients.Check(question);
 
-        public async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+        public async ValueTask AnswerAsync(
+            IQuestion question, Memory<double> answer, CancellationToken cancellationToken)
         {
-            await patients.AnswerAsync(question, answer, stop);
+            await patients.AnswerAsync(question, answer, cancellationToken);
             var columns = patients.Train.Table.Columns.Select(column => column.Name);
             answers.Enqueue(new Answer(hospital, question.GetType().Name, answer.ToArray(), [.. columns]));
         }
 
-        public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
-            patients.SplitByPatientAsync(question, stop);
+        public ValueTask<IPatientVectors> SplitByPatientAsync(
+            IQuestion question, CancellationToken cancellationToken) =>
+            patients.SplitByPatientAsync(question, cancellationToken);
 
         public IJobData ReadPatients() => patients.ReadPatients();
 

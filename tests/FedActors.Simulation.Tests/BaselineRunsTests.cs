@@ -9,14 +9,14 @@ namespace FedActors.Simulation.Tests;
 
 public sealed class BaselineRunsTests
 {
-    private static readonly PatientTable Usual = Plans.Sites(rows: 80)[3].Patients;
+    private static readonly PatientTable Default = Plans.Sites(rows: 80)[3].Patients;
 
     [Test]
     public async Task A_fit_that_has_no_minimum_says_so_and_the_others_are_made()
     {
         var job = Plans.Small().WithTraining(training => training with { L2 = 0 }).Bind();
 
-        var baselines = await RunAsync(job, ReplaceLastInput(row => Usual.Labels[row]));
+        var baselines = await RunAsync(job, ReplaceLastInput(row => Default.Labels[row]));
 
         var failed = baselines.Alone.ByHospital.Single(one => one.Failed is not null);
         Assert.That($"{failed.Hospital} {failed.Failed}", Does.StartWith("h03 FA-4060"));
@@ -43,17 +43,17 @@ public sealed class BaselineRunsTests
     {
         var sites = Plans.Sites(rows: 80);
         sites[3] = sites[3] with { Patients = ofFourth };
-        var none = new Records(new Table([], 0), [], []);
+        var none = new PatientRecords(new Table([], 0), [], []);
         var hospitals = sites.Select(site =>
-            new HospitalData(site.Hospital, site.Patients, Usual) { TrainRecords = none, ValidationRecords = none });
-        return new BaselineRuns(new FederatedData([.. hospitals], Usual), new(job)).RunAsync(default);
+            new HospitalData(site.Hospital, site.Patients, Default) { TrainRecords = none, ValidationRecords = none });
+        return new BaselineRuns(new FederatedData([.. hospitals], Default), new(job)).RunAsync(default);
     }
 
     private static PatientTable ReplaceLastInput(Func<int, double> ofRow)
     {
-        var values = Usual.Values.ToArray();
-        for (var row = 0; row < Usual.Rows; row++)
-            values[(row + 1) * Usual.Features - 1] = ofRow(row);
-        return new PatientTable(Usual.FeatureNames, values, Usual.Labels.ToArray());
+        var values = Default.Values.ToArray();
+        for (var row = 0; row < Default.Rows; row++)
+            values[(row + 1) * Default.Features - 1] = ofRow(row);
+        return new PatientTable(Default.FeatureNames, values, Default.Labels.ToArray());
     }
 }

@@ -5,7 +5,8 @@ using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests;
 
-/// <summary>Tables that once gave a wrong result without a warning. Each now gives the right one, or a refusal.</summary>
+/// <summary>Tables that once gave a wrong result without a warning. Each now gives the right one, or a
+/// refusal.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DeclaredDataTests : IDisposable
 {
@@ -69,9 +70,11 @@ public sealed class DeclaredDataTests : IDisposable
     {
         const string Ages = $"{Trial}, if(range % 79 > 71, 300 + range % 4, 18 + range % 79) AS age";
 
-        Assert.That(SimulatedJob.Load(Write(Ages, ""), default).Notes, Has.One.StartsWith("In 'age', a group of values"));
         Assert.That(
-            () => SimulatedJob.Load(Write(Ages, "dictionary { y.type = boolean, age { type = number, maximum = 110 } }"), default),
+            SimulatedJob.Load(Write(Ages, ""), default).Notes, Has.One.StartsWith("In 'age', a group of values"));
+        Assert.That(
+            () => SimulatedJob.Load(
+                Write(Ages, "dictionary { y.type = boolean, age { type = number, maximum = 110 } }"), default),
             Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-2070: 'age' is outside its range"));
     }
 
@@ -81,7 +84,8 @@ public sealed class DeclaredDataTests : IDisposable
         var options = Write($"{Trial}, range AS id, 'g' || range % 7 AS grade, range % 13 / 7 AS x", Exact);
         await Train(options);
 
-        var again = SimulatedJob.Load(options with { Overrides = [new("job.dictionary", "out/dictionary.conf")] }, default);
+        var again =
+            SimulatedJob.Load(options with { Overrides = [new("job.dictionary", "out/dictionary.conf")] }, default);
 
         var first = SimulatedJob.Load(options, default);
         Assert.That((again.Plan.Hash, again.Plan.Description), Is.EqualTo((first.Plan.Hash, first.Plan.Description)));
@@ -92,9 +96,11 @@ public sealed class DeclaredDataTests : IDisposable
     [TestCase(4, "auto", 0.9, 1.1)]
     [TestCase(1, "1", 0.9, 1.1)]
     [Category("Slow")]
-    public async Task With_noise_the_mean_risk_is_right_even_if_a_given_clip_is_too_short(int power, string clip, double low, double high)
+    public async Task With_noise_the_mean_risk_is_right_even_if_a_given_clip_is_too_short(
+        int power, string clip, double low, double high)
     {
-        var labs = Enumerable.Range(1, 8).Select(k => $"100 * pow(hash(range * 9 + {k}) % 1000 / 1000, {power}) AS lab{k}");
+        var labs = Enumerable.Range(1, 8)
+            .Select(k => $"100 * pow(hash(range * 9 + {k}) % 1000 / 1000, {power}) AS lab{k}");
         var options = Write($"{string.Join(", ", labs)}, hash(range * 9) % 1000 < 60 + lab1 AS y",
             $"privacy {{ mode = patient-local, epsilon = 8, clip = {clip} }}\n"
                 + (clip == "auto" ? "" : "training.algorithm = dp-sgd\n")

@@ -115,7 +115,8 @@ public sealed class DisclosureTests : IDisposable
         var refusal = Fail($"{Describe}, minimum-count = 1, where = \"age > 96\"");
 
         Assert.That(
-            (refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((StudyFaults.AccessAbovePolicy, ExitCode.Refused)));
+            (refusal.Faults[0].Number, refusal.ExitCode),
+            Is.EqualTo((StudyFaults.AccessAbovePolicy, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -194,13 +195,13 @@ public sealed class DisclosureTests : IDisposable
     // The first job ends by itself. The second one lowers its own limit, so the hospitals must refuse it.
     [TestCase(4, "The filter on 'x' selects no patient")]
     [TestCase(3, "refused")]
-    public void A_job_ends_after_the_count_if_fewer_hospitals_give_patients_than_the_policy_wants(int least, string says)
+    public void A_job_ends_after_the_count_if_fewer_hospitals_give_patients_than_the_policy_wants(int min, string says)
     {
         SpreadOverFourHospitals();
         _hospitals.MinimumHospitals = 4;
 
         var end = Fail("analysis = regression, family = binomial, formula = \"died ~ age\", where = \"x >= 1\"\n"
-            + $"participation.minimum = {least}");
+            + $"participation.minimum = {min}");
 
         Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 3 gave").And.Contain(says));
         Assert.That((end.ExitCode, _hospitals.Answers.Count), Is.EqualTo((ExitCode.Refused, 4)));
@@ -348,7 +349,7 @@ public sealed class DisclosureTests : IDisposable
             "counts of patients in each group", "the moments of each column, and its correlation with the outcome",
             "whether a column differs from that of the other hospitals", "sums and sums of squares of each column",
             "changes of the model's weights (at most 5)"]));
-        Assert.That(limits.MostCells, Is.Zero);
+        Assert.That(limits.MaxCells, Is.Zero);
     }
 
     private static string DeclareValues(string prefix, int count) =>

@@ -100,7 +100,8 @@ public sealed class InProcessFederationTests
         new() { Every = 2, Metric = "log-loss", MinimumPatients = 13 };
 
     private static SmallJob Perceptron =>
-        Plans.Small().WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [5], Activation = Activation.Relu });
+        Plans.Small()
+            .WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [5], Activation = Activation.Relu });
 
     [Test]
     public async Task All_hospitals_test_a_model_in_a_step_of_its_own([Values] bool masks)
@@ -150,7 +151,7 @@ public sealed class InProcessFederationTests
 
     [TestCase(2, false)]
     [TestCase(3, true)]
-    [TestCase(FederationSetup.MostMasked + 1, false)]
+    [TestCase(FederationSetup.MaxMasked + 1, false)]
     public async Task The_result_says_whether_the_number_of_hospitals_allowed_masks(int hospitals, bool hasMasks)
     {
         var plan = Plans.Small(rounds: 1, minimum: hospitals);
@@ -193,7 +194,7 @@ public sealed class InProcessFederationTests
         // Such steps overshoot: the loss rises from the first round on, and the initial model stays the best.
         var sites = Plans.Sites();
         var plan = Plans.Small(rounds: 9)
-            .WithEvaluation(_ => ByHospitals with { Every = 1, Keep = KeptModel.Best, Patience = 3 })
+            .WithEvaluation(_ => ByHospitals with { Every = 1, Keep = ModelChoice.Best, Patience = 3 })
             .WithTraining(training => training with { LearningRate = 60 });
         if (stopped)
             RunTwoRounds(plan, sites);
@@ -212,7 +213,7 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_job_that_improves_in_every_round_keeps_the_model_of_its_last_requested_round()
     {
-        var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals with { Keep = KeptModel.Best });
+        var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals with { Keep = ModelChoice.Best });
 
         var records = RoundRecord.ListIterations(await Run(plan, Plans.Sites()));
 
@@ -229,7 +230,7 @@ public sealed class InProcessFederationTests
         for (var i = 0; i < sites.Length; i++)
             sites[i] = sites[i] with { Patients = OfKind(outcome, sites[i].Patients) };
         var small = WithTargetFor(kind, Plans.Small(rounds: 4)).WithModel(model => model with { Kind = kind })
-            .WithEvaluation(_ => new EvaluationPlan { Every = 1, MinimumPatients = 1, Keep = KeptModel.Best });
+            .WithEvaluation(_ => new EvaluationPlan { Every = 1, MinimumPatients = 1, Keep = ModelChoice.Best });
         var plan = small.Bind();
 
         var records = await Run(small, sites);
@@ -415,7 +416,7 @@ public sealed class InProcessFederationTests
     {
         var model = ModelCatalog.Create(plan.Model);
         var server = NextGlobalModel.For(plan);
-        var code = TrainingCode.Choose(plan, sites.Length);
+        var code = TrainingEncoding.Choose(plan, sites.Length);
         var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var models = new List<Digest>();
         for (var round = 1; round <= plan.Training.Rounds; round++)
@@ -450,26 +451,27 @@ public sealed class InProcessFederationTests
 
         public bool CanTest { get; init; } = true;
 
-        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
-            _trainer.PrepareAsync(job, stop);
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
+            _trainer.PrepareAsync(job, cancellationToken);
 
-        public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+        public async ValueTask<TrainingResult> TrainAsync(
+            TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
         {
             if (task.Round > 2)
             {
                 await interrupt.CancelAsync();
-                await Task.Delay(Timeout.Infinite, stop);
+                await Task.Delay(Timeout.Infinite, cancellationToken);
             }
-            return await _trainer.TrainAsync(task, update, stop);
+            return await _trainer.TrainAsync(task, update, cancellationToken);
         }
 
-        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
             CanTest
-                ? _trainer.PredictAsync(model, stop)
+                ? _trainer.PredictAsync(model, cancellationToken)
                 : throw new FaultException(new Fault(AnalysisFaults.HospitalUnfit, "No test.", "", ""));
 
-        public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-            _trainer.ValidateAsync(model, stop);
+        public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
+            _trainer.ValidateAsync(model, cancellationToken);
 
         public ValueTask DisposeAsync() => _trainer.DisposeAsync();
     }

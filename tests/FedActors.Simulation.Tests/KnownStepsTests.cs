@@ -97,7 +97,8 @@ public sealed class KnownStepsTests
         federation.Study.ApproveAhead(job);
         Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
 
-        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromMinutes(2));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(
+            new SchedulerProtocol.WhenEnded(), TimeSpan.FromMinutes(2));
         await RunAsync(stepOfTemperature: "1");
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);

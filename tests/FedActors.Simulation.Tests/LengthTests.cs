@@ -115,18 +115,20 @@ public sealed class LengthTests
         {
             var round = history.Plan(all);
             var shape = history.Describe(round);
-            vectors.Add(new Vector(step.Iteration > 0, step.IsAboutFit, shape.WordBits, shape.Bytes, round.Code.Bytes));
+            vectors.Add(
+                new Vector(step.Iteration > 0, step.IsAboutFit, shape.WordBits, shape.Bytes, round.Encoding.Bytes));
             var words = new byte[shape.Bytes];
             foreach (var (name, patients) in all.Zip(opened.Hospitals))
             {
                 var readiness = await step.PrepareAsync(patients);
                 var noise = step.Noise is null ? null : new NoiseSource(random, patients.Train.Count);
-                var input = new StepInput(name, patients, round.Code, readiness.Patients) { Noise = noise };
+                var input = new StepInput(name, patients, round.Encoding, readiness.Patients) { Noise = noise };
                 var own = new byte[shape.Bytes];
-                await step.AnswerAsync(input, own.AsMemory(0, round.Code.Bytes), default);
+                await step.AnswerAsync(input, own.AsMemory(0, round.Encoding.Bytes), default);
                 MaskStream.Add(words, own, shape.WordBits);
             }
-            var offer = new Offer(new("job", history.NextRound, 1), default, default, 1, IsGuarded: false, all, all);
+            var offer =
+                new RoundOffer(new("job", history.NextRound, 1), default, default, 1, IsGuarded: false, all, all);
             var names = all.Select(name => new Contribution(name, default, Note: null));
             history =
                 history.Update(new SealedSum(offer, [.. names], SealedVector.Of(shape.WordBits, 0, words)), words)!;
@@ -134,9 +136,9 @@ public sealed class LengthTests
 
         var outcome = history.Conclude(all);
         Assert.That(outcome.Fault, Is.Null);
-        var room = OutcomeRoom.Measure(history, length: 0);
+        var room = OutcomePadding.Measure(history, length: 0);
         Assert.That(outcome.ToBytes(), Has.Length.LessThan(room));
-        return new Lengths(vectors, room, history.MeasureModelRoom());
+        return new Lengths(vectors, room, history.MeasurePaddedModelLength());
     }
 
     /// <param name="Varies">Whether the tables give different lengths without padding.</param>

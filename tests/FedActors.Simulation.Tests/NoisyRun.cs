@@ -95,23 +95,23 @@ internal class NoisyRun
     private async Task<DecodedSum> AddAsync(RoundTask round, SeededSource random)
     {
         var step = round.Step is SumStep asked ? Tamper(asked) : round.Step;
-        var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
-        var vector = new byte[round.Code.Bytes];
+        var sum = new ModularSum(round.Encoding.RingBits, round.Encoding.Bytes);
+        var vector = new byte[round.Encoding.Bytes];
         foreach (var (name, all) in _roster.Zip(Hospitals))
         {
             var patients = all.Restrict(step.Sets);
             Assert.That((await step.PrepareAsync(patients)).Fault, Is.Null);
             var noise = new NoiseSource(random, (long)Math.Max(1, NominalFactor * all.Train.Count));
-            var input = new StepInput(name, patients, round.Code, 0) { Noise = noise };
+            var input = new StepInput(name, patients, round.Encoding, 0) { Noise = noise };
             var outcome = await step.AnswerAsync(input, vector, default);
             if (!MayDropPatients)
                 Assert.That(outcome.PatientFailure, Is.Null);
             sum.Add(vector);
         }
-        return round.Code.Decode(sum.Words.ToArray(), Hospitals.Length)!;
+        return round.Encoding.Decode(sum.Words.ToArray(), Hospitals.Length)!;
     }
 
-    public sealed record Finished(JobResult Result, State State, List<RoundRecord> Rounds)
+    public sealed record Finished(JobResult Result, AnalysisState State, List<RoundRecord> Rounds)
     {
         /// <summary>The model after the last round of training, before any recalibration.</summary>
         public required GlobalModel Trained { get; init; }

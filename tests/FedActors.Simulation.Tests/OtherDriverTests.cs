@@ -4,7 +4,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests;
 
-/// <summary>SQLite stands for all drivers that FedActors does not know. Its values, not its columns, have types.</summary>
+/// <summary>SQLite stands for all drivers that FedActors does not know. Its values, not its columns, have
+/// types.</summary>
 public sealed class OtherDriverTests
 {
     [Test]
@@ -29,7 +30,8 @@ public sealed class OtherDriverTests
     {
         var table = Read(string.Join(" UNION ALL ", values.Split(", ").Select(value => $"SELECT {value} AS x")));
         var column = table.Columns[0];
-        return (column.HoldsWords ? "words " : "numbers ") + string.Join(',', Enumerable.Range(0, table.Rows).Select(column.Text));
+        return (column.HoldsWords ? "words " : "numbers ")
+            + string.Join(',', Enumerable.Range(0, table.Rows).Select(column.Text));
     }
 
     [Test]
@@ -47,9 +49,11 @@ public sealed class OtherDriverTests
     [TestCase("SELECT ';' AS x; VACUUM")]
     [TestCase("/* SELECT */ PRAGMA user_version = 1")]
     public void A_query_that_could_write_is_refused(string query) =>
-        Assert.That(() => Read(query), Throws.TypeOf<FaultException>().With.Message.Contains("could change the database"));
+        Assert.That(
+            () => Read(query), Throws.TypeOf<FaultException>().With.Message.Contains("could change the database"));
 
-    private static Table Read(string query, bool hasLedger = false) => PatientQuery.Read(new PatientSource(query, "node.conf")
+    private static Table Read(string query, bool hasLedger = false) =>
+        PatientSqlQuery.Read(new PatientSource(query, "node.conf")
     {
         Database = "Microsoft.Data.Sqlite.SqliteFactory, Microsoft.Data.Sqlite",
         Connection = "Data Source=:memory:",

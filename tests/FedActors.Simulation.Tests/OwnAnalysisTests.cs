@@ -65,7 +65,7 @@ public sealed class OwnAnalysisTests
     [Test]
     public void No_hospital_signs_a_smaller_survivor_set_for_an_exact_sum()
     {
-        var round = _run.PlanRound(State.Empty, [.. Five]);
+        var round = _run.PlanRound(AnalysisState.Empty, [.. Five]);
 
         Assert.That(_run.Quorum.ChooseThresholds(5).MinSurvivors, Is.EqualTo(4));
         Assert.That(round.Quorum.ChooseThresholds(5).MinSurvivors, Is.EqualTo(5));
@@ -81,25 +81,27 @@ public sealed class OwnAnalysisTests
     {
         var noisy = _run.Job.Settings with { Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1) };
 
-        Assert.That(() => AnalysisRun.Open((_run.Job with { Settings = noisy }).Compile(), _ => Catalog.Create(_run.Job)),
+        Assert.That(
+            () => AnalysisRun.Open((_run.Job with { Settings = noisy }).Compile(), _ => Catalog.Create(_run.Job)),
             Throws.TypeOf<FaultException>().With.Message.Contains("does not plan the noise"));
     }
 
     [Test]
     public async Task Each_part_of_a_sequence_counts_its_own_sums()
     {
-        var twice = AnalysisRun.Open(Job, job => new Sequence(Catalog.Create(job), new Sequence(Catalog.Create(job))));
+        var twice = AnalysisRun.Open(
+            Job, job => new AnalysisSequence(Catalog.Create(job), new AnalysisSequence(Catalog.Create(job))));
 
         var (state, result) = await DirectFederation.RunAsync(twice, WithAges([20, 30, 40, 90]));
 
-        Assert.That((state.Sums, twice.Limits.MostRounds, result.Terms[0].Estimate), Is.EqualTo((4, 4, 0.25)));
+        Assert.That((state.Sums, twice.Limits.MaxRounds, result.Terms[0].Estimate), Is.EqualTo((4, 4, 0.25)));
     }
 
     private static CompiledJob Compile(string keys) => JobFile.Of(
         $"job {{ name = ages, analysis = older-than-mean, {Dictionary}\n{keys} }}", "job.conf", [], Catalog).Compile();
 
-    private State AfterFirstSum() =>
-        _run.Update(_run.PlanRound(State.Empty, [.. Five]), new DecodedSum([0], 5, 5, Counts: [10, 890]));
+    private AnalysisState AfterFirstSum() =>
+        _run.Update(_run.PlanRound(AnalysisState.Empty, [.. Five]), new DecodedSum([0], 5, 5, Counts: [10, 890]));
 
     private static Task<FinishedJob> RunAsync(CompiledJob job, params double[][] ages)
     {
@@ -111,7 +113,7 @@ public sealed class OwnAnalysisTests
     {
         var table = new Table([new Column("age", ages)], ages.Length);
         int[] rows = [.. Enumerable.Range(0, ages.Length)];
-        var (train, test) = (new Records(table, rows, rows), new Records(table, [], []));
+        var (train, test) = (new PatientRecords(table, rows, rows), new PatientRecords(table, [], []));
         return new ModelPatients(train, test, new TabularTrainer(train, test));
     }
 }

@@ -106,7 +106,8 @@ public sealed class OwnTablesTests
     }
 
     [TestCase("if(range % 13 = 0, 9, range % 2)", "far from the rest")]
-    [TestCase("if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
+    [TestCase(
+        "if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
     [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "'IV' of 'x'. So these patients are left out")]
     public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
         Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
@@ -115,7 +116,8 @@ public sealed class OwnTablesTests
     [Test]
     public async Task A_hospital_that_has_swapped_yes_and_no_is_named([Values] bool isSwapped)
     {
-        var options = MadeUp($"range % 41 AS age, (age + range % 23 > 31) != (hospital = 'h1' AND {isSwapped}) AS died");
+        var options =
+            MadeUp($"range % 41 AS age, (age + range % 23 > 31) != (hospital = 'h1' AND {isSwapped}) AS died");
         await SimulationRun.RunAsync(options with { Compares = false }, new Silence(), default);
         Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("h1: The outcome"),
             Is.EqualTo(isSwapped));
@@ -159,8 +161,10 @@ public sealed class OwnTablesTests
         Assert.That(run.Rounds[^1].Loss, Is.LessThan(Math.Log(2) - 0.02), "The model is no better than a coin.");
     }
 
-    [TestCase("hash(range, 1) % 2 + (range % 3 = 1)::int AS sex", "At h1, 'sex' has a value that no other hospital has")]
-    [TestCase("if(range % 3 = 1, 'w', 'F') || range // 3 % 2 AS sex", "No other hospital has the values of 'sex' at h1")]
+    [TestCase(
+        "hash(range, 1) % 2 + (range % 3 = 1)::int AS sex", "At h1, 'sex' has a value that no other hospital has")]
+    [TestCase(
+        "if(range % 3 = 1, 'w', 'F') || range // 3 % 2 AS sex", "No other hospital has the values of 'sex' at h1")]
     public void Training_and_statistics_name_a_hospital_with_its_own_codes(string column, string says)
     {
         var options = MadeUp($"hash(range) % 2 = 0 AS died, {column}");
@@ -170,7 +174,8 @@ public sealed class OwnTablesTests
 
     [TestCase("if(range % 5 = 0, 'x', NULL) AS box", "If empty means no")]
     [TestCase("if(range % 5 = 0, 1, NULL) AS box", "If empty means no")]
-    [TestCase("(1950 + range % 9) || if(range % 7 = 0, '', '-0' || (1 + range % 2) || '-15') AS born", "'born' holds dates")]
+    [TestCase(
+        "(1950 + range % 9) || if(range % 7 = 0, '', '-0' || (1 + range % 2) || '-15') AS born", "'born' holds dates")]
     [TestCase("make_time(range % 5, range % 60, 0) AS surgery", "'surgery' holds times")]
     public void A_column_that_cannot_be_used_as_it_is_gets_advice_that_fits(string column, string says) => Assert.That(
         SimulatedJob.Load(MadeUp($"hash(range) % 2 = 0 AS died, range % 47 AS age, {column}"), default).Notes,
@@ -203,7 +208,8 @@ public sealed class OwnTablesTests
     [Test]
     public async Task The_report_names_an_input_whose_patients_all_have_the_same_outcome()
     {
-        var options = MadeUp("range % 47 AS age, range % 9 = 0 AS athlete, range % 9 > 0 AND hash(range) % 3 = 0 AS died");
+        var options =
+            MadeUp("range % 47 AS age, range % 9 = 0 AS athlete, range % 9 > 0 AND hash(range) % 3 = 0 AS died");
         await SimulationRun.RunAsync(options with
         {
             Overrides = [new("job.training.algorithm", "newton"), new("job.training.l2", "0")],
@@ -216,11 +222,14 @@ public sealed class OwnTablesTests
     public async Task The_report_never_calls_records_patients()
     {
         var options = MadeUp("range % 47 AS age, hash(range) % 3 = 0 AS died", patient: "range % 300");
-        await SimulationRun.RunAsync(options with { Overrides = [new("job.training.rounds", "5")] }, new Silence(), default);
-        var report = Regex.Replace(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), @"(<[^>]*>|\s)+", " ");
+        await SimulationRun.RunAsync(
+            options with { Overrides = [new("job.training.rounds", "5")] }, new Silence(), default);
+        var report =
+            Regex.Replace(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), @"(<[^>]*>|\s)+", " ");
         var summary = JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", "summary.json")))!["patients"]!;
         int[] patients = [(int)summary["trained"]!, (int)summary["heldOut"]!];
-        Assert.That(Regex.Matches(report, @"(\d{2,}) (?:other |held-out )?patients").Select(count => count.Groups[1].Value).Distinct(),
+        Assert.That(Regex.Matches(report, @"(\d{2,}) (?:other |held-out )?patients")
+            .Select(count => count.Groups[1].Value).Distinct(),
             Is.EquivalentTo(patients.Select(count => $"{count}").Append("75")), "the hospitals' own test is rounded");
     }
 
@@ -228,27 +237,32 @@ public sealed class OwnTablesTests
     [TestCase("'Family ' || range % 15 AS surname", "'surname' looks like the names of people")]
     public void A_column_that_identifies_patients_with_several_records_is_not_an_input(string column, string note)
     {
-        var job = SimulatedJob.Load(MadeUp($"{column}, range % 47 AS age, hash(range) % 3 = 0 AS died", "range % 300"), default);
+        var job = SimulatedJob.Load(
+            MadeUp($"{column}, range % 47 AS age, hash(range) % 3 = 0 AS died", "range % 300"), default);
         Assert.That(job.Plan.Model.Features, Is.EqualTo((string[])["age"]));
         Assert.That(job.Notes, Has.Some.StartsWith(note));
     }
 
     [Test]
     public void A_question_mark_in_the_target_leaves_its_patient_out() => Assert.That(
-        SimulatedJob.Load(MadeUp("range % 47 AS age, if(range < 2, '?', (hash(range) % 2)::text) AS died"), default).LeftOut,
+        SimulatedJob.Load(MadeUp("range % 47 AS age, if(range < 2, '?', (hash(range) % 2)::text) AS died"), default)
+            .LeftOut,
         Does.StartWith("2 patients are left out: no value in the target 'died'"));
 
     [Test]
     public void A_cross_validation_says_that_it_leaves_out_the_patients_of_no_hospital()
     {
         var options = MadeUp("range % 47 AS age, hash(range) % 3 = 0 AS died");
-        File.WriteAllText(options.JobFile, File.ReadAllText(options.JobFile).Replace("range % 3 AS hospital", "nullif(range % 4, 3) AS hospital"));
-        Assert.That(SimulatedJob.Load(options with { Fold = (3, 0) }, default).LeftOut, Does.StartWith("225 patients are left out"));
+        File.WriteAllText(options.JobFile,
+            File.ReadAllText(options.JobFile).Replace("range % 3 AS hospital", "nullif(range % 4, 3) AS hospital"));
+        Assert.That(SimulatedJob.Load(options with { Fold = (3, 0) }, default).LeftOut,
+            Does.StartWith("225 patients are left out"));
     }
 
     [Test]
     public void Records_without_a_target_are_counted_although_their_patients_stay() => Assert.That(
-        SimulatedJob.Load(MadeUp("range % 47 AS age, if(range % 9 = 0, NULL, range % 5 = 0) AS died", "range // 9"), default).Notes,
+        SimulatedJob.Load(
+            MadeUp("range % 47 AS age, if(range % 9 = 0, NULL, range % 5 = 0) AS died", "range // 9"), default).Notes,
         Has.Some.Contains("Records without a usable value in the target or in a term: 100."));
 
     [Test]
@@ -257,7 +271,8 @@ public sealed class OwnTablesTests
         var options = MadeUp("range % 2 AS smoker, 1 + range % 3 * 50 + range % 47 AS days, range % 5 > 0 AS died");
         await SimulationRun.RunAsync(options with
         {
-            Overrides = [new("job.model.kind", "cox"), new("job.target", "{time = days, event = died}"), new("job.training.rounds", "3")],
+            Overrides = [new("job.model.kind", "cox"), new("job.target", "{time = days, event = died}"),
+                new("job.training.rounds", "3")],
         }, new Silence(), default);
         Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")),
             Does.Contain("higher risk").And.Not.Contain("middle third"));
@@ -271,7 +286,8 @@ public sealed class OwnTablesTests
               data.query = "SELECT 'h' || range % {{hospitals}} AS hospital, {{patient}} AS patient, {{columns}} FROM range(900)"
             }
             """);
-        return new SimulationOptions(Path.Combine(_folder, "job.conf"), null, Path.Combine(_folder, "out"), [], Fresh: false);
+        return new SimulationOptions(
+            Path.Combine(_folder, "job.conf"), null, Path.Combine(_folder, "out"), [], Fresh: false);
     }
 
     private SimulatedJob Load(Flaw flaw, string files, string patient = "PID")

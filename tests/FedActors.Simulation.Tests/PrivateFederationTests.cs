@@ -127,7 +127,7 @@ public sealed class PrivateFederationTests
     {
         using var privacy = Privacy(Plans.Sites(), _folder);
         foreach (var (hospital, _, limit) in privacy.Spent)
-            Assert.That(LedgerReading.Of(Path.Combine(_folder, $"{hospital}.ledger")).Ledger!.Limit,
+            Assert.That(LedgerContents.Of(Path.Combine(_folder, $"{hospital}.ledger")).Ledger!.Limit,
                 Is.EqualTo(limit));
     }
 

@@ -14,12 +14,15 @@ public sealed class ReviewedFitsTests
     private const string LikeR = "training.l2 = 0, evaluation.held-out = 0";
     private const string Cox = "model.kind = cox, training.l2 = 0";
     private const string Split = "SELECT * REPLACE (held_out = 1 AS held_out) FROM 't.csv'";
-    private const string Rare = "SELECT parse_filename(filename, true) AS hospital, age, drug, bleed FROM read_csv('?.csv', filename = true)";
+    private const string Rare =
+        "SELECT parse_filename(filename, true) AS hospital, age, drug, bleed FROM read_csv('?.csv', filename = true)";
     private const string Trial = "SELECT site AS hospital, heparin, bleed FROM 'counts.csv', range(n)";
     private const string Periods = "inputs = [transplanted, age], target { time = tstop, event = died }";
 
-    [TestCase("study/cases/federation", Trial, $"target = bleed, {LikeR}", "heparin", 1.082221062, 0.1814693205, 2.466519e-9)]
-    [TestCase("troubles/cases/hub-rare-outcome-no-warning", Rare, $"target = bleed, {LikeR}", "drug", 2.103696172, 0.3445544586, 1.024441e-9)]
+    [TestCase(
+        "study/cases/federation", Trial, $"target = bleed, {LikeR}", "heparin", 1.082221062, 0.1814693205, 2.466519e-9)]
+    [TestCase("troubles/cases/hub-rare-outcome-no-warning", Rare, $"target = bleed, {LikeR}", "drug", 2.103696172,
+        0.3445544586, 1.024441e-9)]
     [TestCase("troubles/cases/cox-tied-days", Split, $"{Cox}, target {{ time = days, event = discharged }}", "keyhole",
         0.7860128126, 0.0760437304, 4.826880e-25)]
     [TestCase("troubles/cases/cox-start-stop-rows", Split, $"{Cox}, {Periods}\ntarget.start = tstart", "transplanted",
@@ -39,27 +42,36 @@ public sealed class ReviewedFitsTests
     }
 
     [TestCase("hub-rare-outcome-no-warning", Rare, "target = bleed, evaluation.held-out = 0", "drug", 6.47)]
-    [TestCase("wide-table-barely-trained", "SELECT * REPLACE (held_out = 1 AS held_out) FROM 't.csv.gz'", "target = died", "dx1", 15.1)]
+    [TestCase("wide-table-barely-trained", "SELECT * REPLACE (held_out = 1 AS held_out) FROM 't.csv.gz'",
+        "target = died", "dx1", 15.1)]
     public async Task The_default_penalty_gives_the_ratio_of_scikit_learn(
         string folder, string query, string keys, string name, double ratio)
     {
         var result = await RunAsync($"troubles/cases/{folder}", query, keys);
 
         Assert.That(result.Converged, Is.True);
-        Assert.That(Math.Exp(result.Terms.Single(term => term.Name == name).Estimate!.Value), Is.EqualTo(ratio).Within(0.5).Percent);
+        Assert.That(Math.Exp(result.Terms.Single(term => term.Name == name).Estimate!.Value),
+            Is.EqualTo(ratio).Within(0.5).Percent);
     }
 
     [TestCase("troubles/cases/cox-start-stop-rows", Split, $"{Cox}, {Periods}", "FA-4064")]
-    [TestCase("study/cases/federation", Trial, "target = bleed, secure-aggregation.weight-cap = 10000", "weight-cap has no effect")]
-    [TestCase("troubles/cases/cox-tied-days", Split, "target = keyhole, evaluation.held-out = 0.5", "held-out has no effect")]
-    public void A_job_that_would_mislead_is_refused_with_its_cause(string folder, string query, string keys, string cause) =>
-        Assert.That(() => RunAsync(folder, query, keys), Throws.InstanceOf<FaultException>().With.Message.Contains(cause));
+    [TestCase("study/cases/federation", Trial, "target = bleed, secure-aggregation.weight-cap = 10000",
+        "weight-cap has no effect")]
+    [TestCase(
+        "troubles/cases/cox-tied-days", Split, "target = keyhole, evaluation.held-out = 0.5", "held-out has no effect")]
+    public void A_job_that_would_mislead_is_refused_with_its_cause(
+        string folder, string query, string keys, string cause) =>
+        Assert.That(
+            () => RunAsync(folder, query, keys), Throws.InstanceOf<FaultException>().With.Message.Contains(cause));
 
     [TestCase("logistic", "age, male, pain, pulse, angina, depression, disease", "target = disease")]
     [TestCase("aliased", "age, male, female, pulse, 0.7 * age + pulse AS mix, angina, disease", "target = disease")]
-    [TestCase("logistic-extreme-units", "age, age ^ 2 AS a2, age ^ 3 AS a3, sbp * 1000 AS sbp, delay / 1e6 AS delay, died", "target = died")]
-    [TestCase("gaussian", "age, male, pain, ln(sbp) AS sbp, age * male AS product, pulse", "model.kind = linear-regression, target = pulse")]
-    [TestCase("cox-efron", "age, sex, conscious, aspirin, days, died", "model.kind = cox, target { time = days, event = died }")]
+    [TestCase("logistic-extreme-units",
+        "age, age ^ 2 AS a2, age ^ 3 AS a3, sbp * 1000 AS sbp, delay / 1e6 AS delay, died", "target = died")]
+    [TestCase("gaussian", "age, male, pain, ln(sbp) AS sbp, age * male AS product, pulse",
+        "model.kind = linear-regression, target = pulse")]
+    [TestCase("cox-efron", "age, sex, conscious, aspirin, days, died",
+        "model.kind = cox, target { time = days, event = died }")]
     [TestCase("cox-start-stop", "patient, treatment = 'interferon' AS treated, age, steroids, start, stop, infection",
         "minimum-count = 1, model.kind = cox, target { start = start, time = stop, event = infection }")]
     public async Task Every_term_of_a_reference_case_is_that_of_R(string name, string columns, string keys)
@@ -87,15 +99,18 @@ public sealed class ReviewedFitsTests
     [Test]
     public async Task Both_levels_without_an_event_are_named_as_R_names_them()
     {
-        var result = await RunAsync("methods/reference", "SELECT hospital, age, aspirin, type, embolism FROM 'stroke.csv'",
+        var result =
+            await RunAsync("methods/reference", "SELECT hospital, age, aspirin, type, embolism FROM 'stroke.csv'",
             $"minimum-count = 1, target = embolism, {LikeR}");
-        Assert.That(result.Warnings.Single(one => one.Code == "FA-4060").Text, Does.Contain("for 'typeOTH', 'typePOCS'."));
+        Assert.That(
+            result.Warnings.Single(one => one.Code == "FA-4060").Text, Does.Contain("for 'typeOTH', 'typePOCS'."));
     }
 
     [Test]
     public async Task The_job_chooses_the_share_that_is_held_out()
     {
-        var result = await RunAsync("troubles/cases/hub-rare-outcome-no-warning", Rare, "target = bleed, evaluation.held-out = 0.5");
+        var result = await RunAsync(
+            "troubles/cases/hub-rare-outcome-no-warning", Rare, "target = bleed, evaluation.held-out = 0.5");
         Assert.That(result.Patients!.HeldOut.Value, Is.EqualTo(4500).Within(200));
     }
 

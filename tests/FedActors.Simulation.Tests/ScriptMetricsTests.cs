@@ -46,7 +46,8 @@ public sealed class ScriptMetricsTests
         var metrics = JsonNode.Parse(File.ReadAllText(PathOf("out", "result.json")))!["metrics"]!;
         Assert.That((double)metrics["dice"]!, Is.EqualTo(0.85).Within(1e-6));
         // 15 values of 0.8 and 15 of 0.9, with t(29) = 2.04523.
-        Assert.That((double)metrics["diceInterval"]![0]!, Is.EqualTo(0.85 - 2.04523 * 0.05 / Math.Sqrt(29)).Within(1e-6));
+        Assert.That(
+            (double)metrics["diceInterval"]![0]!, Is.EqualTo(0.85 - 2.04523 * 0.05 / Math.Sqrt(29)).Within(1e-6));
         Assert.That(outcome.Rounds[0].ByHospitals!.Own[0].Low, Is.InRange(0.6, 0.65), "of the start model");
         Assert.That(Report, Does.Contain("mean Dice of <strong>0.850").And.Contain("0.831 to 0.869"));
     }
@@ -182,7 +183,8 @@ public sealed class ScriptMetricsTests
         Assert.That(Result.KeptRound, Is.EqualTo(3));
         var curve = Result.FindCurve("training")!;
         Assert.That(curve.Columns[^1], Is.EqualTo("dice"));
-        Assert.That(curve.Points.Select(point => point[2]), Is.EqualTo([double.NaN, double.NaN, 0.2, 0.3]).Within(1e-6));
+        Assert.That(
+            curve.Points.Select(point => point[2]), Is.EqualTo([double.NaN, double.NaN, 0.2, 0.3]).Within(1e-6));
     }
 
     [Test]

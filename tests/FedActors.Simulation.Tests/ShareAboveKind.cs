@@ -30,13 +30,13 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
             throw SettingFault.Refuse(InputFaults.WrongType, "column", "This is no number.", "Name another column.");
         var rows = new Selection();
         rows.Need("column", value);                             // leaves out rows without a value
-        var cohort = new CountCohort(job, rows);                // applies job.where, and counts the patients
+        var cohort = new CohortCountStage(job, rows);                // applies job.where, and counts the patients
         var question = TableQuestion.AskForCounts(1, patients =>        // runs at each hospital
         {
             var used = rows.Apply(patients);
             return [used.FirstRows.Select(value.Bind(used.Table)).Count(x => x >= settings.Threshold)];
         });
-        return new Sequence(cohort, new CheckHospitals(job, cohort), new Counting(job, question));
+        return new AnalysisSequence(cohort, new DataCheckStage(job, cohort), new Counting(job, question));
     }
 
     [StatePart("share-above")]
@@ -48,18 +48,18 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
     {
         private static readonly TableSchema<ShareRow> Shares = new("share");
 
-        public Disclosure Limits { get; } = new(MostRounds: 1)
+        public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
         {
             Work = ["counts the patients who reach a threshold"],
             Sums = ["how many patients reach the threshold"],
-            MostCells = 2,
+            MaxCells = 2,
         };
 
-        public Step? NextStep(State state) => state.Sums == 0 ? new SumStep("count", job, question) : null;
+        public Step? NextStep(AnalysisState state) => state.Sums == 0 ? new SumStep("count", job, question) : null;
 
-        public State Update(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0]));
+        public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state.With(new Counts(sum.Totals[0]));
 
-        public JobResult Finish(State state, JobResult result)
+        public JobResult Finish(AnalysisState state, JobResult result)
         {
             var above = result.SmallCounts.Round(state.Find<Counts>()!.Above);
             return result.Add(Shares.Write(new ShareRow("above", above, above / result.Patients!.Used)));

@@ -17,14 +17,16 @@ public sealed class ShareAboveTests
     [TestCase("", 35)]
     [TestCase("threshold = 88", 10)]
     [TestCase("threshold = 97", double.NaN)]
-    public async Task The_example_counts_the_patients_of_all_hospitals_and_hides_a_small_count(string keys, double above)
+    public async Task The_example_counts_the_patients_of_all_hospitals_and_hides_a_small_count(
+        string keys, double above)
     {
         var text = $"job {{ name = old, analysis = share-above, column = age, dictionary.age.type = number\n{keys} }}";
         var job = JobFile.Of(text, "job.conf", [], Catalog).Compile();
         var hospitals = MadeUpStudy.NameHospitals(4).Index()
             .ToDictionary(one => one.Item, IHospitalData (one) => CreatePatients(one.Index));
 
-        var done = await InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
+        var done =
+            await InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
 
         Assert.That(done.Result.FindTable("share")!.Rows.Single().Values, Is.EqualTo(new[] { above, above / 100 }));
         Assert.That(PaperTables.List(done.Result).Single().Rows.Single()[1], Is.EqualTo(ResultText.Count(above)));
@@ -35,8 +37,8 @@ public sealed class ShareAboveTests
     {
         int[] rows = [.. Enumerable.Range(0, 25)];
         var table = new Table([new Column("age", [.. rows.Select(row => 4.0 * row + hospital)])], rows.Length);
-        var train = new Records(table, rows, rows);
-        var test = new Records(table, [], []);
+        var train = new PatientRecords(table, rows, rows);
+        var test = new PatientRecords(table, [], []);
         return new ModelPatients(train, test, new TabularTrainer(train, test));
     }
 }

@@ -43,7 +43,8 @@ public sealed class SimulatedFederationTests : IDisposable
     }
 
     [Test]
-    public async Task A_round_that_needs_a_crashed_hospital_is_repeated_with_the_same_model([Values(5, 40)] int hospitals)
+    public async Task A_round_that_needs_a_crashed_hospital_is_repeated_with_the_same_model(
+        [Values(5, 40)] int hospitals)
     {
         var job = Job($"{Training}, participation.minimum = {hospitals}");
         var undisturbed = await Create(hospitals).RunAsync(job);

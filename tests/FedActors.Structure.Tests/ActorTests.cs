@@ -8,7 +8,7 @@ namespace FedActors.Structure.Tests;
 [Category("Slow")]
 public sealed class ActorTests
 {
-    private const int MostMutableFields = 3;
+    private const int MaxMutableFields = 3;
 
     // Each has a reason why its state is no part of the protocol.
     private static readonly Dictionary<string, string> Exceptions = new()
@@ -43,7 +43,7 @@ public sealed class ActorTests
         from type in compilation.GetSymbolsWithName(_ => true, SymbolFilter.Type).OfType<INamedTypeSymbol>()
         where Inherits(type, nameof(Akka.Actor.ActorBase))
         let fields = type.GetMembers().OfType<IFieldSymbol>().Where(field => !field.IsStatic && !IsOfAkka(field))
-        where fields.Count(IsMutable) > MostMutableFields && !HostsMachine(type, fields)
+        where fields.Count(IsMutable) > MaxMutableFields && !HostsMachine(type, fields)
         select type.Name;
 
     private static bool HostsMachine(INamedTypeSymbol actor, IEnumerable<IFieldSymbol> fields) =>

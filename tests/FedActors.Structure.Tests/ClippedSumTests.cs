@@ -6,7 +6,7 @@ public sealed class ClippedSumTests
     // The compiler hides the numbers of a ClippedSum from all projects but Core.
     [Test]
     public void Within_Core_only_the_noise_knows_a_clipped_sum() => Assert.That(
-        FindUsers("ClippedSum", "Core"), Is.EquivalentTo(["ClippedSum.cs", "NoisyGrid.cs", "NoisySum.cs"]));
+        FindUsers("ClippedSum", "Core"), Is.EquivalentTo(["ClippedSum.cs", "QuantizationGrid.cs", "NoisySum.cs"]));
 
     [Test]
     public void Only_the_loop_creates_a_clipped_sum()
@@ -17,9 +17,9 @@ public sealed class ClippedSumTests
     }
 
     [TestCase("NormClipping", "ClippedSum.cs NormClipping.cs")]
-    [TestCase("DiscreteGaussian", "DiscreteGaussian.cs NoiseStream.cs NoisyGrid.cs")]
-    [TestCase("NoiseStream", "NoiseStream.cs NoisyGrid.cs NoisySum.cs PrivateTraining.cs")]
-    [TestCase("EncodeWhole", "FixedPointCode.cs HospitalRound.cs SumStep.cs")]
+    [TestCase("DiscreteGaussian", "DiscreteGaussian.cs NoiseStream.cs QuantizationGrid.cs")]
+    [TestCase("NoiseStream", "NoiseStream.cs QuantizationGrid.cs NoisySum.cs PrivateTraining.cs")]
+    [TestCase("EncodeWhole", "FixedPointEncoding.cs LocalUpdate.cs SumStep.cs")]
     [TestCase("ReadPatients", "IJobData.cs JobPatients.cs StepExecutor.cs")]
     public void No_other_code_clips_draws_noise_encodes_a_noisy_sum_or_opens_its_patients(string name, string files) =>
         Assert.That(FindUsers(name, "Core", "Tables", "Statistics", "Learning", "Data", "Hospital"),

@@ -57,12 +57,12 @@ public sealed class PartyTests
     [Test]
     public void Each_finding_declares_a_key_of_its_own()
     {
-        Type[] ofProjects = [typeof(State), typeof(Formula), typeof(RegressionKind), typeof(AnalysisCatalog)];
+        Type[] ofProjects = [typeof(AnalysisState), typeof(Formula), typeof(RegressionKind), typeof(AnalysisCatalog)];
         var types = ofProjects.SelectMany(type => type.Assembly.GetTypes());
         var keys = types.Select(type => type.GetCustomAttribute<StatePartAttribute>()?.Key).OfType<string>().ToList();
 
         Assert.That(keys, Has.Count.GreaterThan(10));
         Assert.That(keys.Append("kept-model"), Is.Unique.And.All.Match("^[a-z-]+$"));
-        Assert.Throws<InvalidOperationException>(() => State.Empty.With(new Uri("https://example.org")));
+        Assert.Throws<InvalidOperationException>(() => AnalysisState.Empty.With(new Uri("https://example.org")));
     }
 }

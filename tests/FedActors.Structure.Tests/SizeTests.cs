@@ -7,8 +7,8 @@ namespace FedActors.Structure.Tests;
 /// <summary>A reader must be able to keep a method in her head. No method is excepted.</summary>
 public sealed class SizeTests
 {
-    private const int MostLines = 70;
-    private const int MostBranches = 20;
+    private const int MaxLines = 70;
+    private const int MaxBranches = 20;
 
     [TestCaseSource(typeof(Source), nameof(Source.Projects))]
     public void No_method_has_more_than_70_lines_or_20_branches(string project)
@@ -16,11 +16,11 @@ public sealed class SizeTests
         Assert.That(string.Join('\n', Source.Of(project).Files.SelectMany(FindLargeMethods)), Is.Empty);
     }
 
-    [TestCase("_ = 0;\n", MostLines - 1)]
-    [TestCase("if (a) return;", MostBranches + 1)]
-    [TestCase("_ = a ? 1 : 2;", MostBranches + 1)]
-    [TestCase("_ = a && a;", MostBranches + 1)]
-    [TestCase("Action run = () => { while (a) { } };", MostBranches + 1)]
+    [TestCase("_ = 0;\n", MaxLines - 1)]
+    [TestCase("if (a) return;", MaxBranches + 1)]
+    [TestCase("_ = a ? 1 : 2;", MaxBranches + 1)]
+    [TestCase("_ = a && a;", MaxBranches + 1)]
+    [TestCase("Action run = () => { while (a) { } };", MaxBranches + 1)]
     public void The_first_line_or_branch_beyond_the_limit_is_found(string statement, int tooMany)
     {
         Assert.That(FindLargeMethods(Repeat(statement, tooMany - 1)), Is.Empty);
@@ -37,7 +37,7 @@ public sealed class SizeTests
         let span = method.GetLocation().GetLineSpan()
         let lines = span.EndLinePosition.Line - span.StartLinePosition.Line + 1
         let branches = method.DescendantNodes().Count(IsBranch)
-        where lines > MostLines || branches > MostBranches
+        where lines > MaxLines || branches > MaxBranches
         select $"{file.FilePath}:{span.StartLinePosition.Line + 1} has {lines} lines and {branches} branches";
 
     // A fixed list, such as that of all messages, is data.

@@ -80,7 +80,8 @@ internal sealed class Source
         return CSharpCompilation.Create(assembly, all, references, options);
     }
 
-    /// <summary>Compiles these files in place of the project's own, with the code that its build has generated.</summary>
+    /// <summary>Compiles these files in place of the project's own, with the code that its build has
+    /// generated.</summary>
     public CSharpCompilation Compile(IEnumerable<SyntaxTree> files)
     {
         var usings = ReadItems("Using").Select(name => $"global using {name};\n");

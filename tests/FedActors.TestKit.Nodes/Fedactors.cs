@@ -143,14 +143,14 @@ public static class Fedactors
         public async Task HearAsync(string text)
         {
             var said = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Said += Hear;
-            Hear(Heard);
+            Said += Receive;
+            Receive(Heard);
             if (await Task.WhenAny(said.Task, Ended, Task.Delay(Timeout)) == said.Task)
                 return;
             Dispose();
             Assert.Fail($"The process did not say '{text}'. It said:\n{Heard}");
 
-            void Hear(string heard)
+            void Receive(string heard)
             {
                 if (heard.Contains(text, StringComparison.Ordinal))
                     said.TrySetResult();

@@ -15,7 +15,7 @@ public sealed class HostedNode : LocalNode
 {
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private HostedNode(NodeLaunch launch, string folder, Action<LocalNode, string> logged, Func<NodePlan> read)
+    private HostedNode(NodeLaunch launch, string folder, Action<LocalNode, string> logged, Func<NodeOptions> read)
         : base(launch.Name, folder, logged) => Ended = Task.Run(() => RunAsync(read));
 
     public override int Id => Environment.ProcessId;
@@ -39,7 +39,7 @@ public sealed class HostedNode : LocalNode
 
     public override void Dispose() => StopAsync(TimeSpan.Zero).Wait();
 
-    private async Task<int> RunAsync(Func<NodePlan> read)
+    private async Task<int> RunAsync(Func<NodeOptions> read)
     {
         try
         {

@@ -33,7 +33,8 @@ public sealed class JobBrake(string folder)
     {
         ByFederation[federation] = this;
         StepWorker.BeforeRound = (site, task) =>
-            ByFederation.GetValueOrDefault(site.Security.Roster.Federation)?.PassAsync(site, task) ?? Task.CompletedTask;
+            ByFederation.GetValueOrDefault(site.Security.Roster.Federation)?.PassAsync(site, task)
+                ?? Task.CompletedTask;
     }
 
     /// <summary>Lets the brake act on all hospitals in this process.</summary>
@@ -81,7 +82,7 @@ public sealed class JobBrake(string folder)
             return;
         Directory.CreateDirectory(Path.Combine(folder, $"{task.Offer.Id.Job}#{task.Offer.Id.Round}#{site.Hospital}"));
         using var polls = new PeriodicTimer(PollInterval);
-        while (!task.Stop.IsCancellationRequested && Holds(site, task))
+        while (!task.CancellationToken.IsCancellationRequested && Holds(site, task))
             await polls.WaitForNextTickAsync();
     }
 

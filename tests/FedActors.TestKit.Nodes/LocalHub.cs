@@ -34,24 +34,25 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
     }
 
     public async Task<IWireMessage> AskAsync(SessionProtocol.ISessionQuestion question, TimeSpan timeout,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        if (question is SessionProtocol.MailWanted)
-            return await DisturbedAsync(question, stop);
-        return await CountAsync(() => DisturbedAsync(question, stop));
+        if (question is SessionProtocol.MailRequested)
+            return await DisturbedAsync(question, cancellationToken);
+        return await CountAsync(() => DisturbedAsync(question, cancellationToken));
     }
 
-    public Task FetchAsync(Download file, CancellationToken stop) => CountAsync(async () =>
+    public Task FetchAsync(Download file, CancellationToken cancellationToken) => CountAsync(async () =>
     {
         using var open = files.Find(hospital, file.Name);
         if (open?.Bytes is not { } bytes)
             throw new HubException(
                 new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
-        await file.ReadAsync(new MemoryStream(bytes.Span[file.Received..].ToArray()), () => { }, stop);
+        await file.ReadAsync(new MemoryStream(bytes.Span[file.Received..].ToArray()), () => { }, cancellationToken);
         return true;
     });
 
-    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
+    public Task SendAsync(
+        Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken) =>
         CountAsync(async () =>
         {
             for (var from = 0L; ;)
@@ -60,7 +61,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
                 while (from + body.Length < total)
                     body.Write(pieceAt(from + body.Length).Span);
                 body.Position = 0;
-                if (await files.TakeAsync(hospital, name, from, body, stop) is not (>= 0 and var next))
+                if (await files.TakeAsync(hospital, name, from, body, cancellationToken) is not (>= 0 and var next))
                     return true;
                 from = next;
             }
@@ -81,16 +82,17 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
         }
     }
 
-    private async Task<IWireMessage> DisturbedAsync(SessionProtocol.ISessionQuestion question, CancellationToken stop)
+    private async Task<IWireMessage> DisturbedAsync(
+        SessionProtocol.ISessionQuestion question, CancellationToken cancellationToken)
     {
-        var fate = _random is null ? 100 : (int)(_random.NextUniform() * 100) / 3;
-        if (fate < _disturbed.Length)
-            Interlocked.Increment(ref _disturbed[fate]);
-        if (fate == 0)
+        var consequence = _random is null ? 100 : (int)(_random.NextUniform() * 100) / 3;
+        if (consequence < _disturbed.Length)
+            Interlocked.Increment(ref _disturbed[consequence]);
+        if (consequence == 0)
             throw new HubException(Lost);
-        if (fate == 1)
+        if (consequence == 1)
             gateway.Tell(question, ActorRefs.Nobody);
-        var answer = await gateway.Ask<IWireMessage>(question, Timeout.InfiniteTimeSpan, stop);
-        return fate == 2 ? throw new HubException(Lost) : answer;
+        var answer = await gateway.Ask<IWireMessage>(question, Timeout.InfiniteTimeSpan, cancellationToken);
+        return consequence == 2 ? throw new HubException(Lost) : answer;
     }
 }

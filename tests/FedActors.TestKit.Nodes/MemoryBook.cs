@@ -2,22 +2,22 @@ using FedActors.Hospital.Approvals;
 
 namespace FedActors.TestKit;
 
-/// <summary>A book of studies in memory.</summary>
-public class MemoryBook : IStoredBook
+/// <summary>A study log in memory.</summary>
+public class MemoryBook : IStoredStudyLog
 {
     private readonly Lock _gate = new();
-    private volatile StudyBook _book = StudyBook.Empty;
+    private volatile StudyLog _studyLog = StudyLog.Empty;
 
     /// <summary>Everything that was written, in order.</summary>
     public List<StudyEvent> Events { get; } = [];
 
-    public StudyBook Read() => _book;
+    public StudyLog Read() => _studyLog;
 
-    public void Write(Func<StudyBook, StudyEvent?> decide)
+    public void Write(Func<StudyLog, StudyEvent?> decide)
     {
         lock (_gate)
         {
-            if (decide(_book) is { } @event)
+            if (decide(_studyLog) is { } @event)
                 Add(@event);
         }
     }
@@ -28,7 +28,7 @@ public class MemoryBook : IStoredBook
         lock (_gate)
         {
             Events.RemoveRange(entries, Events.Count - entries);
-            _book = Events.Aggregate(StudyBook.Empty, (book, entry) => book.Apply(entry));
+            _studyLog = Events.Aggregate(StudyLog.Empty, (studyLog, entry) => studyLog.Apply(entry));
         }
     }
 
@@ -37,7 +37,7 @@ public class MemoryBook : IStoredBook
     {
         lock (_gate)
         {
-            _book = _book.Apply(@event);
+            _studyLog = _studyLog.Apply(@event);
             Events.Add(@event);
         }
     }

@@ -9,8 +9,8 @@ namespace FedActors.TestKit;
 public enum JobMoment { BeforeRoundOne, LargeUpload, Signing }
 
 /// <summary>
-/// Holds one job between its hospitals and the hub, until the brake is disposed. It loses an answer, so only a new leader
-/// continues at once. It acts on the hospitals in this process.
+/// Holds one job between its hospitals and the hub, until the brake is disposed. It loses an answer, so only a new
+/// leader continues at once. It acts on the hospitals in this process.
 /// </summary>
 public sealed class MessageBrake : IDisposable
 {

@@ -31,9 +31,9 @@ namespace FedActors.TestKit;
 /// <param name="name">Jobs are named NAME.JOB at the nodes.</param>
 /// <param name="hospitals">Null: the hospitals that are members when the study is first needed.</param>
 public sealed class OpenStudy(
-    Office office, string name = OpenStudy.Usual, string[]? hospitals = null, string dataset = "ward")
+    Office office, string name = OpenStudy.Default, string[]? hospitals = null, string dataset = "ward")
 {
-    public const string Usual = "study";
+    public const string Default = "study";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
     public static ProgressLog Silent { get; } = new(_ => { }, TimeProvider.System);
@@ -50,7 +50,7 @@ public sealed class OpenStudy(
     public bool ApprovesAhead { get; set; } = true;
 
     /// <summary>Set it before the first hospital starts.</summary>
-    public int MinimumCount { get; set; } = StudyPlan.UsualMinimumCount;
+    public int MinimumCount { get; set; } = StudyPlan.DefaultMinimumCount;
 
     public SignedStudy Signed => field ??= Sign();
 
@@ -67,7 +67,7 @@ public sealed class OpenStudy(
         var site = Path.GetFileName(Path.GetDirectoryName(nodeFile));
         if (node.Hospital is null || !Signed.Plan.Hospitals.Any(hospital => $"{hospital}" == site))
             return;
-        var book = new StudyBookFile(node.Data);
+        var book = new StudyLogFile(node.Data);
         if (book.Read().FindStudy(name) is { Decisions.IsEmpty: false })
             return;
         var received = new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed, new(site!)) { Keys = ListKeys() };
@@ -203,7 +203,7 @@ public sealed class OpenStudy(
 
     private void WriteDecisions()
     {
-        foreach (var book in _dataFolders.Where(Directory.Exists).Select(folder => new StudyBookFile(folder)))
+        foreach (var book in _dataFolders.Where(Directory.Exists).Select(folder => new StudyLogFile(folder)))
         {
             foreach (var (job, signed) in _approved.Where(_ => book.Read().FindStudy(name) is not null))
             {
@@ -234,7 +234,7 @@ public sealed class OpenStudy(
             Jobs: [], new PrivacyBudget(1000, 0.1))
         {
             Explore = PaperStudy.Everything,
-            UnplannedJobs = StudyRules.MostJobs,
+            UnplannedJobs = StudyRules.MaxJobs,
             MinimumCount = MinimumCount,
         };
         return SignedStudy.Sign(person.Roster.Federation, plan, person.Name, person.SiteKey);

@@ -23,7 +23,7 @@ public sealed class PaperStudy
 {
     private const string Author = "rita";
 
-    private readonly SiteKey _key = SiteKey.Create(SecureRandomSource.Instance, isSimulated: true);
+    private readonly SigningKey _key = SigningKey.Create(SecureRandomSource.Instance, isSimulated: true);
 
     /// <param name="hub">The study has all of its hospitals.</param>
     public PaperStudy(HubIdentity hub)
@@ -35,9 +35,9 @@ public sealed class PaperStudy
     }
 
     /// <summary>All analyses, also those of the tests.</summary>
-    public static Exploration Everything { get; } = new(
+    public static ExploratoryJobs Everything { get; } = new(
         [.. AnalysisCatalog.BuiltIn.With(new OlderThanMean()).Kinds.Select(kind => kind.Name), "counts-above"],
-        StudyRules.MostJobs);
+        StudyRules.MaxJobs);
 
     /// <summary>The hub, with the researcher among its members.</summary>
     public HubIdentity Hub { get; }
@@ -45,7 +45,7 @@ public sealed class PaperStudy
     public SignedStudy Signed { get; }
 
     public static StudyPlan Plan(string dataset, params ImmutableArray<HospitalId> hospitals) => new(
-        OpenStudy.Usual, "A test.", "", DateOnly.MaxValue, [Author], hospitals, dataset, ["*"], Jobs: [],
+        OpenStudy.Default, "A test.", "", DateOnly.MaxValue, [Author], hospitals, dataset, ["*"], Jobs: [],
         new PrivacyBudget(1000, 0.1));
 
     /// <summary>Runs a query, as an approval does.</summary>
@@ -72,16 +72,17 @@ public sealed class PaperStudy
         return new(new SignedJob(Signed.Hash, job, outline, needsAll, Author).SignedBy(_key), "job.conf");
     }
 
-    /// <summary>What a hospital without a book of studies needs to take part in a training.</summary>
-    public Permit Allow(SmallJob job) => new(Signed, Sign(job.Compile(), Plans.OnlyTraining).Job, Snapshot: default);
+    /// <summary>What a hospital without a study log needs to take part in a training.</summary>
+    public JobAuthorization Allow(SmallJob job) =>
+        new(Signed, Sign(job.Compile(), Plans.OnlyTraining).Job, Snapshot: default);
 
     /// <summary>What the scheduler tells a coordinator once all hospitals have approved a job.</summary>
-    public static JobProtocol.StartJob Start(Permit permit)
+    public static JobProtocol.StartJob Start(JobAuthorization authorization)
     {
-        var hospitals = permit.Study.Plan.Hospitals;
-        var approval = new StudyProtocol.RequestVerdict(permit.Job.Hash, Verdict.Approved);
-        var consent = new Consent(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
-        return new JobProtocol.StartJob(permit.Job, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
+        var hospitals = authorization.Study.Plan.Hospitals;
+        var approval = new StudyProtocol.RequestVerdict(authorization.Job.Hash, Verdict.Approved);
+        var consent = new JobApprovals(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
+        return new JobProtocol.StartJob(authorization.Job, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
     }
 
     /// <summary>A job with the terms that a client derives, but without a signature.</summary>

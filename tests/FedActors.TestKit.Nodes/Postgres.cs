@@ -58,7 +58,7 @@ public sealed class Postgres : IDisposable
     }
 
     /// <summary>A node's settings for a database on this server.</summary>
-    public PostgresPlan Plan(string database) =>
+    public PostgresOptions Plan(string database) =>
         new("node.conf: node.storage.postgresql", "127.0.0.1", Port, database, User, PasswordFile, false, "");
 
     /// <summary>The section <c>storage</c> of a node file.</summary>

@@ -20,13 +20,14 @@ public static class Simulated
     }
 
     /// <summary>Runs a job in a folder of its own, and deletes that folder.</summary>
-    public static async Task<RunOutcome> RunAsync(SimulationOptions options, CancellationToken cancel = default)
+    public static async Task<RunOutcome> RunAsync(
+        SimulationOptions options, CancellationToken cancellationToken = default)
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-simulated-");
         try
         {
             var own = options with { OutDirectory = Path.Combine(folder.FullName, "out") };
-            return await SimulationRun.RunAsync(own, new Silence(), cancel);
+            return await SimulationRun.RunAsync(own, new Silence(), cancellationToken);
         }
         finally
         {

@@ -14,11 +14,11 @@ public sealed class SiteLine : IAsyncDisposable
 
     private readonly HubClient _hub;
     private readonly ECDsa _tlsKey;
-    private readonly SiteKey _key;
+    private readonly SigningKey _key;
     private readonly SessionEndpoint _end;
     private readonly HospitalId _hospital;
 
-    private SiteLine(HubClient hub, ECDsa tlsKey, SiteKey key, SessionEndpoint end, HospitalId hospital) =>
+    private SiteLine(HubClient hub, ECDsa tlsKey, SigningKey key, SessionEndpoint end, HospitalId hospital) =>
         (_hub, _tlsKey, _key, _end, _hospital) = (hub, tlsKey, key, end, hospital);
 
     /// <summary>Every sent message, as an eavesdropper would record it.</summary>
@@ -28,8 +28,9 @@ public sealed class SiteLine : IAsyncDisposable
     {
         var identity = office.Open(site);
         var me = new HospitalId(site);
-        var (tlsKey, key) = (PrivateFile.Read(office.KeyOf(site)), SiteKey.Own(PrivateFile.Read(office.KeyOf(site))));
-        var hub = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
+        var (tlsKey, key) =
+            (PrivateFile.Read(office.KeyOf(site)), SigningKey.Own(PrivateFile.Read(office.KeyOf(site))));
+        var hub = new HubClient(identity, [identity.HubAddress], new ProxyOptions(null, "", ""), TimeProvider.System);
         var nonce = Digest.Of(Guid.NewGuid().ToByteArray());
         var challenge =
             (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.SessionHello(me, nonce), Timeout,
@@ -46,7 +47,7 @@ public sealed class SiteLine : IAsyncDisposable
     /// hospital.</summary>
     public async Task ProveAlive(string afterWhat)
     {
-        var wanted = new SessionProtocol.MailWanted(_hospital, _end.Session, _end.Heard, TimeSpan.Zero);
+        var wanted = new SessionProtocol.MailRequested(_hospital, _end.Session, _end.Heard, TimeSpan.Zero);
         var answer = await _hub.AskAsync(
             wanted with { Signature = _key.Sign(wanted.Statement()) }, Timeout, CancellationToken.None);
         Assert.That(answer, Is.InstanceOf<SessionProtocol.Mail>(), $"after {afterWhat}");

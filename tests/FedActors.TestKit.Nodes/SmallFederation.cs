@@ -199,7 +199,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public string LedgerFile(string hospital) => Office.PathOf(hospital, "ward.ledger");
 
     /// <summary>Reads the hospital's ledger, which records the privacy budget spent so far.</summary>
-    public PrivacyLedger LedgerOf(string hospital) => LedgerReading.Of(LedgerFile(hospital)).Ledger!;
+    public PrivacyLedger LedgerOf(string hospital) => LedgerContents.Of(LedgerFile(hospital)).Ledger!;
 
     /// <inheritdoc cref="WriteHub"/>
     /// <returns>The hub's node, once it leads and accepts hospitals.</returns>
@@ -243,7 +243,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <param name="names">The hospitals; null for the default three.</param>
     public static async Task<string> Simulated(string job, string[]? names = null)
     {
-        var hospitals = (names ?? Hospitals).ToDictionary(name => new HospitalId(name), IHospitalData (name) => Open(name));
+        var hospitals = (names ?? Hospitals)
+            .ToDictionary(name => new HospitalId(name), IHospitalData (name) => Open(name));
         return $"{(await InProcessFederation.AnalyseAsync(JobFile.Open(job, []).Compile(), hospitals)).Weights.Hash}";
     }
 
@@ -290,11 +291,12 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     /// <summary>Starts a node as its program does.</summary>
-    public static async Task<NodeHost> StartNode(NodePlan plan, TimeProvider? clock = null, TrainerFactory? load = null)
+    public static async Task<NodeHost> StartNode(
+        NodeOptions options, TimeProvider? clock = null, TrainerFactory? load = null)
     {
         var log = new NodeHistory();
         var node = await NodeHost.StartAsync(
-            plan, clock ?? TimeProvider.System, load ?? HospitalTrainers.Load, log.Listen());
+            options, clock ?? TimeProvider.System, load ?? HospitalTrainers.Load, log.Listen());
         log.AttachTo(node);
         return node;
     }

@@ -10,11 +10,11 @@ namespace FedActors.TestKit;
 /// <summary>Runs an analysis of exact sums without actors, so that a test of its arithmetic takes no time.</summary>
 public static class DirectFederation
 {
-    public static Task<(State State, JobResult Result)> RunAsync(
+    public static Task<(AnalysisState State, JobResult Result)> RunAsync(
         AnalysisRun run, params IReadOnlyList<IJobData> hospitals) => RunAsync(run, hospitals, watch: _ => { });
 
     /// <param name="watch">Gets each step.</param>
-    public static async Task<(State State, JobResult Result)> RunAsync(
+    public static async Task<(AnalysisState State, JobResult Result)> RunAsync(
         AnalysisRun run, IReadOnlyList<IJobData> hospitals, Action<Step> watch)
     {
         var cohort = hospitals.Select((_, number) => new HospitalId($"h{number:000}")).ToImmutableArray();
@@ -39,8 +39,8 @@ public static class DirectFederation
         var answer = new double[question.Length];
         await hospital.AnswerAsync(question, answer, CancellationToken.None);
         // A sum with the flag "too large" has no use for the other words.
-        answer.AsSpan().Replace(WideNumbers.Withheld, 0);
-        Assert.That(answer.All(number => double.IsInteger(number) && number is >= 0 and <= SumStep.LargestNumber));
+        answer.AsSpan().Replace(MultiWordEncoding.Withheld, 0);
+        Assert.That(answer.All(number => double.IsInteger(number) && number is >= 0 and <= SumStep.MaxNumber));
         for (var i = 0; i < totals.Length; i++)
             totals[i] += (long)answer[i];
     }

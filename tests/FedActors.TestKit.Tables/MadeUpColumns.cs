@@ -15,9 +15,9 @@ public static class MadeUpColumns
     }
 
     /// <summary>Records in which each row is a different patient.</summary>
-    public static Records RecordsOf(int rows, params Column[] columns)
+    public static PatientRecords RecordsOf(int rows, params Column[] columns)
     {
         int[] all = [.. Enumerable.Range(0, rows)];
-        return new Records(new Table([.. columns], rows), all, all);
+        return new PatientRecords(new Table([.. columns], rows), all, all);
     }
 }

@@ -22,23 +22,24 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
     public int Patients => PatientsEach;
 
     public ValueTask<IJobData> OpenAsync(
-        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken) => new(this);
 
     /// <summary>The answers are made up, so each set gives the same ones.</summary>
     public IJobData Restrict(PatientSets sets) => this;
 
     public Readiness Check(IQuestion question) => new(null, PatientsEach);
 
-    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
         new(new Readiness(null, PatientsEach));
 
-    public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+    public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken)
     {
         answer.Span.Fill(1 + RoundSeed.Of(1, hospital, 1) % 1000);
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    public ValueTask<TrainingResult> TrainAsync(
+        TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
         var random = new SplitMix64(task.Seed);
         var layout = task.Job.Model.Layout;
@@ -53,10 +54,10 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
         return new PatientVectors(PatientsEach, (_, vector) => vector.Fill(1.0 / PatientsEach / vector.Length));
     }
 
-    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
         throw new NotSupportedException("No simulated job evaluates.");
 
-    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken cancellationToken) =>
         new(SplitGradients(default));
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

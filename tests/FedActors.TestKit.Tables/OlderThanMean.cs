@@ -24,16 +24,16 @@ public sealed class OlderThanMean : AnalysisKind<OlderThanMeanSettings>
 
     private sealed class Sums(OlderThanMeanSettings settings, JobContext job) : IAnalysis
     {
-        public Disclosure Limits { get; } = new(MostRounds: 2) { Columns = ["age"], IsExact = true };
+        public AnalysisLimits Limits { get; } = new(MaxRounds: 2) { Columns = ["age"], IsExact = true };
 
-        public Step? NextStep(State state) => state.Sums switch
+        public Step? NextStep(AnalysisState state) => state.Sums switch
         {
             0 => new SumStep("mean", job, new AgesFrom(0)),
             1 => new SumStep("count", job, new AgesFrom(state.Find<Everybody>()!.MeanAge + settings.Margin)),
             _ => null,
         };
 
-        public State Update(State state, OpenSum sum)
+        public AnalysisState Update(AnalysisState state, DecryptedSum sum)
         {
             var patients = sum.Totals[0];
             if (state.Sums == 0)
@@ -41,7 +41,7 @@ public sealed class OlderThanMean : AnalysisKind<OlderThanMeanSettings>
             return state.With(new Older(patients));
         }
 
-        public JobResult Finish(State state, JobResult result)
+        public JobResult Finish(AnalysisState state, JobResult result)
         {
             var share = state.Find<Older>()!.Patients / state.Find<Everybody>()!.Patients;
             return result.AddTerm(new("older", share, null, null, null, null));
@@ -55,14 +55,14 @@ public sealed class OlderThanMean : AnalysisKind<OlderThanMeanSettings>
     private sealed record Older(double Patients);
 
     // The hospital's half: how many patients have at least this age, and the sum of their whole years.
-    private sealed record AgesFrom(double Least) : ITableQuestion
+    private sealed record AgesFrom(double Min) : ITableQuestion
     {
         public int Length => 2;
 
-        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
         {
             var column = patients.Train.Table.Find("age")!;
-            var ages = patients.Train.FirstRows.Select(column.Number).Where(age => age >= Least).ToList();
+            var ages = patients.Train.FirstRows.Select(column.Number).Where(age => age >= Min).ToList();
             answer.Span[0] = ages.Count;
             answer.Span[1] = ages.Sum(Math.Floor);
             return ValueTask.CompletedTask;

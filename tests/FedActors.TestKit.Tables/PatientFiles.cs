@@ -25,5 +25,5 @@ public sealed class PatientFiles : IDisposable
 
     public Table Read(string sql) => Read(Query(sql));
 
-    public static Table Read(PatientSource source) => PatientQuery.Read(source, PatientRoles.IsName);
+    public static Table Read(PatientSource source) => PatientSqlQuery.Read(source, PatientRoles.IsName);
 }

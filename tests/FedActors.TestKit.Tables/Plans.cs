@@ -30,7 +30,8 @@ public static class Plans
             return TrainKind.Bind(job);
         var design = signed.Model.Design;
         var unscaled = design.WithoutScaling();
-        return signed.With(design.Target.IsDecided ? unscaled with { Target = design.Target } : unscaled) with { Job = job };
+        return signed.With(
+            design.Target.IsDecided ? unscaled with { Target = design.Target } : unscaled) with { Job = job };
     }
 
     /// <summary>A logistic regression of y on x0, x1 and so on. No hospital evaluates.
@@ -51,7 +52,8 @@ public static class Plans
         };
         var inputs = Enumerable.Range(0, features).Select(i => $"x{i}").ToList();
         // With noise, this range has the centre 0 and the scale 1.
-        var numbers = inputs.Select(name => new DeclaredColumn(name, ColumnType.Number) { Minimum = -1.5, Maximum = 1.5 });
+        var numbers =
+            inputs.Select(name => new DeclaredColumn(name, ColumnType.Number) { Minimum = -1.5, Maximum = 1.5 });
         var settings = new JobSettings
         {
             Dataset = "small",
@@ -87,7 +89,7 @@ public static class Plans
     public static byte[] Encoded(TrainingJob job, GlobalModel start, SampleSite site, int hospitals)
     {
         var model = ModelCatalog.Create(job.Model);
-        var code = TrainingCode.Choose(job, hospitals);
+        var code = TrainingEncoding.Choose(job, hospitals);
         var values = new double[code.Values];
         var outcome = LocalTraining.Run(
             job.Steps, job.Patients, model, start.Parameters, site.Patients,

@@ -13,18 +13,18 @@ namespace FedActors.TestKit;
 public static class Releases
 {
     public static void Local(
-        TrainingJob job, NoisyGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
+        TrainingJob job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients, long nominal,
         IRandomSource random, double[] update) => OnGrid(job, grid, random)
         .TrainAsync((weights, _) => new(Split(model, weights, patients)), nominal, parameters, update, default)
         .AsTask().Wait();
 
     public static void Release(
-        TrainingJob job, NoisyGrid grid, IModel model, double[] parameters, PatientTable patients,
+        TrainingJob job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
         IRandomSource random, long[] released) => SumOnGrid(job, grid, random)
         .ReleaseAsync(Split(model, parameters, patients), released, CancellationToken.None).AsTask().Wait();
 
     public static void Release(
-        TrainingJob job, NoisyGrid grid, IModel model, double[] parameters, PatientTable patients,
+        TrainingJob job, QuantizationGrid grid, IModel model, double[] parameters, PatientTable patients,
         NoiseStream noise, long[] released)
     {
         var sums = SumOnGrid(job, grid, SecureRandomSource.Instance);
@@ -33,10 +33,10 @@ public static class Releases
     }
 
     /// <summary>The job's training, but on this grid.</summary>
-    public static PrivateTraining OnGrid(TrainingJob job, NoisyGrid grid, IRandomSource random) =>
+    public static PrivateTraining OnGrid(TrainingJob job, QuantizationGrid grid, IRandomSource random) =>
         new(job, SumOnGrid(job, grid, random), random);
 
-    private static NoisySum SumOnGrid(TrainingJob job, NoisyGrid grid, IRandomSource random) =>
+    private static NoisySum SumOnGrid(TrainingJob job, QuantizationGrid grid, IRandomSource random) =>
         new(job.Noise!, hospitals: 3, random) { Grid = grid };
 
     /// <summary>The sum of each patient's gradients, one patient at a time.</summary>

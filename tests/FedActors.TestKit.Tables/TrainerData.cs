@@ -28,19 +28,19 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
     public ITrainer Trainer => trainer;
 
     public ValueTask<IJobData> OpenAsync(
-        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken) => new(this);
 
     public Readiness Check(IQuestion question) => new(question is PrivateQuestion ? null : OnlyTrains, 1);
 
-    public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
-        ((InterimTest)question).AnswerAsync(trainer, answer, stop);
+    public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken) =>
+        ((InterimTest)question).AnswerAsync(trainer, answer, cancellationToken);
 
-    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)
+    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken cancellationToken)
     {
         if (trainer is IPatientGradients given)
             return new(given.SplitGradients(default));
         _patients ??= ToRows(((TabularTrainer)trainer).Table);
-        return _patients.SplitByPatientAsync(question, stop);
+        return _patients.SplitByPatientAsync(question, cancellationToken);
     }
 
     public ValueTask DisposeAsync() => trainer.DisposeAsync();
@@ -52,6 +52,7 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
         var inputs = prepared.FeatureNames.Select(
             (name, k) => new Column(name, Array.ConvertAll(rows, row => prepared.Row(row)[k])));
         var table = new Table([.. inputs, new Column("y", prepared.Labels.ToArray())], rows.Length);
-        return new(new Records(table, rows, Array.ConvertAll(rows, prepared.UnitOf)), new Records(table, [], []));
+        return new(new PatientRecords(table, rows, Array.ConvertAll(rows, prepared.UnitOf)),
+            new PatientRecords(table, [], []));
     }
 }

@@ -10,7 +10,7 @@ namespace FedActors.TestKit;
 /// <summary>A federation's keys, and a study with one job that the researcher ada has signed.</summary>
 public sealed class MadeUpStudy : IDisposable
 {
-    private readonly List<SiteKey> _all = [];
+    private readonly List<SigningKey> _all = [];
 
     public MadeUpStudy(ImmutableArray<HospitalId> hospitals)
     {
@@ -20,29 +20,29 @@ public sealed class MadeUpStudy : IDisposable
         Roster = new Roster(HubKey.Public, Keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public)))
         {
             Federation = Digest.Of("federation"u8),
-            People = [new("ada", Role.Researcher, Researcher.Public) { Reader = ReaderKey.Sign(
+            People = [new("ada", Role.Researcher, Researcher.Public) { Reader = RecipientKey.Sign(
                 Reader.Public, Researcher) }],
         };
         var study = SignedStudy.Sign(Roster.Federation, Plan(hospitals), "ada", Researcher);
-        Permit = new Permit(study, Wrap(Job, study.Hash).SignedBy(Researcher), Digest.Of("rows"u8));
+        Authorization = new JobAuthorization(study, Wrap(Job, study.Hash).SignedBy(Researcher), Digest.Of("rows"u8));
     }
 
     /// <summary>A job that no analysis can read.</summary>
     public static CompiledJob Job { get; } =
         CompiledJob.Seal(new JobTerms("job", new ParticipationRules()) { Study = "heparin" }, "{}");
 
-    public SiteKey HubKey { get; }
+    public SigningKey HubKey { get; }
 
-    public SiteKey Researcher { get; }
+    public SigningKey Researcher { get; }
 
     /// <summary>The researcher's private key for results.</summary>
     public HybridKey Reader { get; } = HybridKey.Draw(SecureRandomSource.Instance);
 
-    public Dictionary<HospitalId, SiteKey> Keys { get; }
+    public Dictionary<HospitalId, SigningKey> Keys { get; }
 
     public Roster Roster { get; }
 
-    public Permit Permit { get; }
+    public JobAuthorization Authorization { get; }
 
     /// <summary>The hospitals h1, h2 and so on.</summary>
     public static ImmutableArray<HospitalId> NameHospitals(int count) =>
@@ -65,9 +65,9 @@ public sealed class MadeUpStudy : IDisposable
         Reader.Dispose();
     }
 
-    private SiteKey CreateKey()
+    private SigningKey CreateKey()
     {
-        _all.Add(SiteKey.Create(SecureRandomSource.Instance));
+        _all.Add(SigningKey.Create(SecureRandomSource.Instance));
         return _all[^1];
     }
 }

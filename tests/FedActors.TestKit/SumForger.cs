@@ -4,14 +4,14 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.TestKit;
 
-/// <summary>What the hub can do with a job key. It follows BlindSums.md, and does not use the code of the seal.
+/// <summary>What the hub can do with a job key. It follows SecureAggregation.md, and does not use the code of the seal.
 /// </summary>
 public static class SumForger
 {
     /// <summary>A sum in which each invited hospital seems to have sent this vector.</summary>
-    public static SealedSum Forge(SecretKey key, Offer offer, SumShape shape, byte[] vector)
+    public static SealedSum Forge(SecretKey key, RoundOffer offer, SumShape shape, byte[] vector)
     {
-        var view = new Seal(key, offer, shape).View;
+        var view = new SumCipher(key, offer, shape).View;
         var nonce = new ByteString(new byte[Contribution.NonceSize]);
         var words = new byte[shape.Bytes];
         using var pads = new Masks();

@@ -26,22 +26,22 @@ public sealed class HubEndpoint : IDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly ProgressLog _progress;
-    private readonly ProxyPlan _proxy;
-    private readonly PersonConnection _connection;
+    private readonly ProxyOptions _proxy;
+    private readonly UserConnection _connection;
     private readonly bool _ownsConnection;
     private volatile bool _hasLostHub;
 
     private HubEndpoint(
-        Func<ImmutableArray<HostPort>> listNodes, MemberIdentity? person, ProgressLog progress, ProxyPlan proxy,
-        PersonConnection? kept)
+        Func<ImmutableArray<HostPort>> listNodes, MemberIdentity? person, ProgressLog progress, ProxyOptions proxy,
+        UserConnection? kept)
     {
-        _connection = kept ?? new PersonConnection { CanGrow = true };
+        _connection = kept ?? new UserConnection { CanGrow = true };
         _ownsConnection = kept is null;
         Leader = new LeaderLocator(listNodes, ProbeAsync, progress.Clock);
         Person = person;
         _progress = progress;
         _proxy = proxy;
-        Opener = person?.Role == Role.Researcher ? new ReplyOpener(this) : null;
+        Opener = person?.Role == Role.Researcher ? new ReplyDecryptor(this) : null;
     }
 
     internal LeaderLocator Leader { get; }
@@ -54,10 +54,10 @@ public sealed class HubEndpoint : IDisposable
     public MemberIdentity? Person { get; }
 
     /// <summary>Null at the loopback port.</summary>
-    internal StudyMemory? Memory { get; private init; }
+    internal LocalStudyStore? Memory { get; private init; }
 
     /// <summary>Null unless the person is a researcher.</summary>
-    internal ReplyOpener? Opener { get; }
+    internal ReplyDecryptor? Opener { get; }
 
     /// <summary>What to do if the hub cannot be reached.</summary>
     public string Advice => Person is null
@@ -75,7 +75,7 @@ public sealed class HubEndpoint : IDisposable
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
         {
             var silent = new ProgressLog(_ => { }, TimeProvider.System);
-            return new HubEndpoint(() => [new(uri.Host, uri.Port)], null, silent, ProxyPlan.OfSystem, kept: null);
+            return new HubEndpoint(() => [new(uri.Host, uri.Port)], null, silent, ProxyOptions.OfSystem, kept: null);
         }
         throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
             $"--node or {NodeVariable}", "Write, for example, 127.0.0.1:7072."));
@@ -86,37 +86,38 @@ public sealed class HubEndpoint : IDisposable
     /// </summary>
     /// <exception cref="FaultException">The person is not admitted, or the hub cannot be reached.</exception>
     public static Task<HubEndpoint> ConnectAsync(
-        string identityFolder, ProgressLog progress, CancellationToken cancel) =>
-        ConnectAsync(identityFolder, ProxyPlan.OfSystem, progress, cancel);
+        string identityFolder, ProgressLog progress, CancellationToken cancellationToken) =>
+        ConnectAsync(identityFolder, ProxyOptions.OfSystem, progress, cancellationToken);
 
     /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
     public static Task<HubEndpoint> ConnectAsync(
-        string identityFolder, ProxyPlan proxy, ProgressLog progress, CancellationToken cancel) =>
-        ConnectAsync(new IdentityFolder(identityFolder), proxy, kept: null, progress, cancel);
+        string identityFolder, ProxyOptions proxy, ProgressLog progress, CancellationToken cancellationToken) =>
+        ConnectAsync(new IdentityFolder(identityFolder), proxy, kept: null, progress, cancellationToken);
 
     /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
     /// <param name="kept">The connection of earlier endpoints, which are all disposed. It stays open for later ones.
     /// Null: the endpoint has its own connection.</param>
     public static async Task<HubEndpoint> ConnectAsync(
-        IdentityFolder folder, ProxyPlan proxy, PersonConnection? kept, ProgressLog progress, CancellationToken cancel)
+        IdentityFolder folder, ProxyOptions proxy, UserConnection? kept, ProgressLog progress,
+        CancellationToken cancellationToken)
     {
         var clock = progress.Clock;
         if (folder.IsWaiting)
-            await MembershipClient.JoinAsync(folder, [], proxy, clock, cancel);
+            await MembershipClient.JoinAsync(folder, [], proxy, clock, cancellationToken);
         var person = MemberIdentity.Open(folder);
         var endpoint = new HubEndpoint(() => person.Members.List.Hubs, person, progress, proxy, kept)
         {
-            Memory = new StudyMemory(folder.StudiesFolder, progress.Note),
+            Memory = new LocalStudyStore(folder.StudiesFolder, progress.Note),
         };
         try
         {
             if (person.Roster.FindPerson(person.Name) is null)
                 throw new FaultException(new Fault(RuntimeFaults.RoleRefused,
-                    $"'{person.Name}' has the role {Names.Of(person.Role)}, but only people can run commands.",
+                    $"'{person.Name}' has the role {EnumNames.Of(person.Role)}, but only people can run commands.",
                     folder.Location, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
                 throw new FaultException(invalid);
-            await endpoint.RefreshMembersAsync(cancel);
+            await endpoint.RefreshMembersAsync(cancellationToken);
             endpoint._connection.CloseRetired();
             foreach (var notice in person.ListNotices(clock.GetUtcNow()))
                 progress.Note($"{notice}");
@@ -152,19 +153,19 @@ public sealed class HubEndpoint : IDisposable
         Person?.Dispose();
     }
 
-    /// <inheritdoc cref="PersonConnection.Retire"/>
+    /// <inheritdoc cref="UserConnection.Retire"/>
     internal void RetireConnection() => _connection.Retire();
 
     /// <summary>Fetches the office's members file from the hub, if the hub has a newer one.</summary>
-    internal async Task RefreshMembersAsync(CancellationToken cancel)
+    internal async Task RefreshMembersAsync(CancellationToken cancellationToken)
     {
         var person = RequirePerson();
         // Any node has the file. But the first one may be frozen, and the leader is known to answer.
-        await FindLeaderAsync(cancel);
+        await FindLeaderAsync(cancellationToken);
         try
         {
-            using var usual = new MembershipClient(CreateClient());
-            await usual.RefreshAsync(person, Leader.ListNodes(), cancel);
+            using var defaults = new MembershipClient(CreateClient());
+            await defaults.RefreshAsync(person, Leader.ListNodes(), cancellationToken);
         }
         catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.HubUnreachable && _connection.HasMetServer)
         {
@@ -172,20 +173,20 @@ public sealed class HubEndpoint : IDisposable
             // and begins each command. So no command that acts is ever sent twice.
             _connection.Retire();
             using var fresh = new MembershipClient(person, _proxy, Clock);
-            await fresh.RefreshAsync(person, Leader.ListNodes(), cancel);
+            await fresh.RefreshAsync(person, Leader.ListNodes(), cancellationToken);
         }
         _hasLostHub = false;
     }
 
     /// <summary>Stops a person whose members file has expired, because a hub may be withholding a revocation.</summary>
     /// <exception cref="FaultException">FA-7200: the hub has no newer file either.</exception>
-    internal async Task RequireValidMembersAsync(CancellationToken cancel)
+    internal async Task RequireValidMembersAsync(CancellationToken cancellationToken)
     {
         if (Person is null)
             return;
         // A console may have run since before the last file, which may also give the hub a new key.
         if (_hasLostHub || Person.Members.CheckExpiry(Clock.GetUtcNow()) is not null)
-            await RefreshMembersAsync(cancel);
+            await RefreshMembersAsync(cancellationToken);
         if (Person.Members.CheckExpiry(Clock.GetUtcNow()) is { } expired)
             throw new FaultException(expired);
     }
@@ -197,7 +198,7 @@ public sealed class HubEndpoint : IDisposable
     /// <summary>Sends a request. If the hub has several nodes and its leader fails, waits for the next one, and sends
     /// the request again.</summary>
     /// <param name="isIdempotent">Whether the hub may get the request twice.</param>
-    internal async Task<T> RetryAsync<T>(bool isIdempotent, Func<Task<T>> request, CancellationToken cancel)
+    internal async Task<T> RetryAsync<T>(bool isIdempotent, Func<Task<T>> request, CancellationToken cancellationToken)
     {
         long? failedAt = null;
         while (true)
@@ -216,7 +217,7 @@ public sealed class HubEndpoint : IDisposable
                 if (failedAt is null)
                     _progress.Say($"{e.Faults[0].What} Waiting for a leader that answers.");
                 failedAt ??= Clock.GetTimestamp();
-                if (!await AwaitLeaderAsync(failedAt.Value, cancel))
+                if (!await AwaitLeaderAsync(failedAt.Value, cancellationToken))
                     throw;
                 _hasLostHub = false;
             }
@@ -227,12 +228,12 @@ public sealed class HubEndpoint : IDisposable
         number.IsAnyOf(RuntimeFaults.EndpointUnreachable, RuntimeFaults.NodeNotLeading, JobFaults.HubNotReady);
 
     // False if no node answers, or if the failover takes too long.
-    private async Task<bool> AwaitLeaderAsync(long failedAt, CancellationToken cancel)
+    private async Task<bool> AwaitLeaderAsync(long failedAt, CancellationToken cancellationToken)
     {
         while (Clock.GetElapsedTime(failedAt) < MaxFailover)
         {
-            await Task.Delay(Pause, Clock, cancel);
-            if (await FindLeaderAsync(cancel) is not { } status)
+            await Task.Delay(Pause, Clock, cancellationToken);
+            if (await FindLeaderAsync(cancellationToken) is not { } status)
                 return false;
             if (status.Term is not null)
                 return true;
@@ -241,11 +242,11 @@ public sealed class HubEndpoint : IDisposable
     }
 
     // The status of the leader, or else of another node. Null if no node answers.
-    private async Task<NodeStatus?> FindLeaderAsync(CancellationToken cancel)
+    private async Task<NodeStatus?> FindLeaderAsync(CancellationToken cancellationToken)
     {
         try
         {
-            using var call = await Leader.BeginAsync(cancel);
+            using var call = await Leader.BeginAsync(cancellationToken);
             return call.Status;
         }
         catch (HttpRequestException)

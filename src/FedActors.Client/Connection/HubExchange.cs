@@ -29,7 +29,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     /// <summary>Sends a command, and returns the hub's replies one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
     public static async IAsyncEnumerable<OperatorReply> AskAsync(
-        OperatorRequest request, HubEndpoint hub, [EnumeratorCancellation] CancellationToken cancel)
+        OperatorRequest request, HubEndpoint hub, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // The hub knows a signed study or job by its hash. KnownEnds keeps a repeated submission from undoing an abort.
         var isIdempotent = !OperatorPalette.Find(request).IsChange
@@ -38,7 +38,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         IAsyncEnumerator<OperatorReply>? replies = null;
         try
         {
-            while (await hub.RetryAsync(isIdempotent, MoveNextAsync, cancel))
+            while (await hub.RetryAsync(isIdempotent, MoveNextAsync, cancellationToken))
             {
                 // A new leader tells a job's rounds from the beginning.
                 var reply = replies!.Current;
@@ -54,7 +54,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
 
         async Task<bool> MoveNextAsync()
         {
-            replies ??= AskOnceAsync().GetAsyncEnumerator(cancel);
+            replies ??= AskOnceAsync().GetAsyncEnumerator(cancellationToken);
             try
             {
                 return await replies.MoveNextAsync();
@@ -68,7 +68,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
 
         async IAsyncEnumerable<OperatorReply> AskOnceAsync()
         {
-            using var call = await BeginAsync(hub, cancel);
+            using var call = await BeginAsync(hub, cancellationToken);
             await foreach (var reply in new HubExchange(hub, call).SendAsync(request))
                 yield return reply;
         }
@@ -78,29 +78,29 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     /// <exception cref="FaultException">The node cannot be reached, or it refused the bytes.</exception>
     public static Task PutAsync(
         HubEndpoint hub, string path, ReadOnlyMemory<byte> bytes, TransferProgress progress,
-        CancellationToken cancel) =>
+        CancellationToken cancellationToken) =>
         hub.RetryAsync(isIdempotent: true, async () =>
         {
-            using var call = await BeginAsync(hub, cancel);
+            using var call = await BeginAsync(hub, cancellationToken);
             await new HubExchange(hub, call).UploadAsync(path, bytes, progress);
             return true;
-        }, cancel);
+        }, cancellationToken);
 
     /// <summary>Downloads the bytes at a path of the hub.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the request.</exception>
     public static Task<ByteString> GetAsync(
-        HubEndpoint hub, string path, TransferProgress? progress, CancellationToken cancel) =>
+        HubEndpoint hub, string path, TransferProgress? progress, CancellationToken cancellationToken) =>
         hub.RetryAsync(isIdempotent: true, async () =>
         {
-            using var call = await BeginAsync(hub, cancel);
+            using var call = await BeginAsync(hub, cancellationToken);
             return await new HubExchange(hub, call).DownloadAsync(path, progress);
-        }, cancel);
+        }, cancellationToken);
 
-    private static async Task<LeaderCall> BeginAsync(HubEndpoint hub, CancellationToken cancel)
+    private static async Task<LeaderCall> BeginAsync(HubEndpoint hub, CancellationToken cancellationToken)
     {
         try
         {
-            return await hub.Leader.BeginAsync(cancel);
+            return await hub.Leader.BeginAsync(cancellationToken);
         }
         catch (HttpRequestException e)
         {
@@ -164,14 +164,14 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     }
 
     private static async Task<byte[]> ReadAsync(
-        HttpContent content, int length, TransferProgress? progress, CancellationToken cancel)
+        HttpContent content, int length, TransferProgress? progress, CancellationToken cancellationToken)
     {
-        await using var body = await content.ReadAsStreamAsync(cancel);
+        await using var body = await content.ReadAsStreamAsync(cancellationToken);
         var bytes = new byte[length];
         for (var done = 0; done < length;)
         {
             var piece = bytes.AsMemory(done, Math.Min(PieceBytes, length - done));
-            await body.ReadExactlyAsync(piece, cancel);
+            await body.ReadExactlyAsync(piece, cancellationToken);
             done += piece.Length;
             progress?.Report(done, length);
         }
@@ -194,8 +194,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
     private async Task<T> WhileAliveAsync<T>(Task<T> answer, Wait wait)
     {
-        var cancel = call.Token;
-        while (await Task.WhenAny(answer, Task.Delay(Timeout, cancel)) != answer)
+        var cancellationToken = call.Token;
+        while (await Task.WhenAny(answer, Task.Delay(Timeout, cancellationToken)) != answer)
         {
             using var http = hub.CreateClient();
             // On a slow line, the probe would wait behind the weights. HTTP/1.1 gives it another connection.
@@ -203,7 +203,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
                 http.DefaultRequestVersion = HttpVersion.Version11;
             try
             {
-                (await http.GetAsync(hub.Locate(call.Address, "livez"), cancel).WaitAsync(Timeout, cancel)).Dispose();
+                (await http.GetAsync(hub.Locate(call.Address, "livez"), cancellationToken)
+                    .WaitAsync(Timeout, cancellationToken)).Dispose();
             }
             catch (TimeoutException) when (answer.IsCompleted)
             {
@@ -233,16 +234,16 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     // A person's connection ends at the hub itself. So a reply that cannot be read is a false one.
     private static OperatorReply ReadReply(HubEndpoint hub, string json)
     {
-        if (TryRead(() => HubsWord.Parse<OperatorReply>(json)) is { } reply)
+        if (TryRead(() => UnverifiedReply.Parse<OperatorReply>(json)) is { } reply)
             return reply;
-        throw hub.Person is null ? DescribeStranger(hub) : HubsWord.Refuse(
+        throw hub.Person is null ? DescribeStranger(hub) : UnverifiedReply.Refuse(
             "The hub has sent a reply that cannot be read. It may run another version of FedActors.");
     }
 
     private static FaultException ReadFailure(HubEndpoint hub, string json)
     {
         var isMarked = hub.Person is not null;
-        return TryRead(() => HubsWord.Quote(HubsWord.Parse<FailureReply>(json), isMarked).ToException())
+        return TryRead(() => UnverifiedReply.Quote(UnverifiedReply.Parse<FailureReply>(json), isMarked).ToException())
             ?? DescribeStranger(hub);
     }
 

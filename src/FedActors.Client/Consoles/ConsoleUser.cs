@@ -24,6 +24,7 @@ public sealed class ConsoleUser(HubEndpoint hub)
 
     /// <summary>Runs a command, and returns its reply.</summary>
     /// <exception cref="FaultException">The hub cannot be reached, or it has refused.</exception>
-    public Task<TReply> AskAsync<TReply>(OperatorRequest request, CancellationToken cancel) where TReply : HubReply =>
-        OperatorClient.AskAsync<TReply>(Hub, request, cancel);
+    public Task<TReply> AskAsync<TReply>(OperatorRequest request, CancellationToken cancellationToken)
+        where TReply : HubReply =>
+        OperatorClient.AskAsync<TReply>(Hub, request, cancellationToken);
 }

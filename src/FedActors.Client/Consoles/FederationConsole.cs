@@ -27,31 +27,34 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
     public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(user)];
 
     public string Footnote => "Studies, dictionaries, members and results are checked against their signatures on "
-        + $"their own pages. {HubsWord.Mark("Everything else")}";
+        + $"their own pages. {UnverifiedReply.Mark("Everything else")}";
 
     public void MapPages(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/", ShowOverviewAsync);
-        routes.MapGet("/datasets", async (Visit visit) =>
-            visit.Show<DatasetsPage>("Datasets", await user.AskAsync<DatasetListing>(new ListDatasets(), visit.Cancel)));
+        routes.MapGet("/datasets", async (ConsoleRequest request) =>
+            request.Show<DatasetsPage>(
+                "Datasets", await user.AskAsync<DatasetListing>(new ListDatasets(), request.CancellationToken)));
         routes.MapGet("/datasets/dictionary", ShowDictionaryAsync);
         routes.MapGet(
-            "/studies", async (Visit visit) => visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
+            "/studies", async (ConsoleRequest visit) =>
+                visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
         routes.MapGet("/studies/{study}", ShowStudyAsync);
-        routes.MapGet("/jobs", async (Visit visit) => visit.Show<JobsPage>("Jobs", await ListJobsAsync(visit)));
+        routes.MapGet(
+            "/jobs", async (ConsoleRequest visit) => visit.Show<JobsPage>("Jobs", await ListJobsAsync(visit)));
         routes.MapGet("/jobs/{job}", ShowJobAsync);
         routes.MapGet("/jobs/{job}/report", ShowReportAsync);
         routes.MapGet("/jobs/{job}/download", DownloadAsync);
-        routes.MapPost("/jobs/{job}/pause", (Visit visit, string job) =>
+        routes.MapPost("/jobs/{job}/pause", (ConsoleRequest visit, string job) =>
             ChangeAsync(visit, new PauseJob(job, visit.ReadReason()), $"jobs/{job}"));
-        routes.MapPost("/jobs/{job}/resume", (Visit visit, string job) =>
+        routes.MapPost("/jobs/{job}/resume", (ConsoleRequest visit, string job) =>
             ChangeAsync(visit, new ResumeJob(job), $"jobs/{job}"));
-        routes.MapPost("/jobs/{job}/abort", (Visit visit, string job) =>
+        routes.MapPost("/jobs/{job}/abort", (ConsoleRequest visit, string job) =>
             ChangeAsync(visit, new AbortJob(job, visit.ReadReason()), $"jobs/{job}"));
         routes.MapGet("/members", ShowMembersAsync);
-        routes.MapPost("/members/{name}/suspend", (Visit visit, string name) =>
+        routes.MapPost("/members/{name}/suspend", (ConsoleRequest visit, string name) =>
             ChangeAsync(visit, new SuspendHospital(name, visit.ReadReason()), "members"));
-        routes.MapPost("/members/{name}/resume", (Visit visit, string name) =>
+        routes.MapPost("/members/{name}/resume", (ConsoleRequest visit, string name) =>
             ChangeAsync(visit, new ResumeHospital(name), "members"));
         routes.MapGet("/audit", ShowTrailAsync);
     }
@@ -68,49 +71,50 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
             yield return new("Who did what", "audit");
     }
 
-    private async Task<ImmutableArray<StudyStatus>> ListStudiesAsync(Visit visit) =>
-        (await user.AskAsync<StudyListing>(new ListStudies(), visit.Cancel)).Studies;
+    private async Task<ImmutableArray<StudyStatus>> ListStudiesAsync(ConsoleRequest request) =>
+        (await user.AskAsync<StudyListing>(new ListStudies(), request.CancellationToken)).Studies;
 
-    private async Task<ImmutableArray<JobStatus>> ListJobsAsync(Visit visit) =>
-        (await user.AskAsync<JobListing>(new ListJobs(), visit.Cancel)).Jobs;
+    private async Task<ImmutableArray<JobStatus>> ListJobsAsync(ConsoleRequest request) =>
+        (await user.AskAsync<JobListing>(new ListJobs(), request.CancellationToken)).Jobs;
 
-    private async Task<ImmutableArray<HospitalStatus>> ListHospitalsAsync(Visit visit) =>
-        (await user.AskAsync<HospitalListing>(new ListHospitals(), visit.Cancel)).Hospitals;
+    private async Task<ImmutableArray<HospitalStatus>> ListHospitalsAsync(ConsoleRequest request) =>
+        (await user.AskAsync<HospitalListing>(new ListHospitals(), request.CancellationToken)).Hospitals;
 
-    private async Task<IResult> ShowOverviewAsync(Visit visit)
+    private async Task<IResult> ShowOverviewAsync(ConsoleRequest request)
     {
-        var studies = ListStudiesAsync(visit);
-        var jobs = ListJobsAsync(visit);
-        var hospitals = ListHospitalsAsync(visit);
-        var members = user.AskAsync<MemberListing>(new ListMembers(), visit.Cancel);
+        var studies = ListStudiesAsync(request);
+        var jobs = ListJobsAsync(request);
+        var hospitals = ListHospitalsAsync(request);
+        var members = user.AskAsync<MemberListing>(new ListMembers(), request.CancellationToken);
         await Task.WhenAll(studies, jobs, hospitals, members);
-        return visit.Show<OverviewPage>(
+        return request.Show<OverviewPage>(
             "Overview", new OverviewPage.Model(await studies, await jobs, await hospitals, await members));
     }
 
     // A hospital chooses the name of its dataset, so the name may hold any character.
-    private async Task<IResult> ShowDictionaryAsync(Visit visit, string name, bool download = false)
+    private async Task<IResult> ShowDictionaryAsync(ConsoleRequest request, string name, bool download = false)
     {
-        var dataset = await user.AskAsync<DatasetDetails>(new ShowDataset(name), visit.Cancel);
+        var dataset = await user.AskAsync<DatasetDetails>(new ShowDataset(name), request.CancellationToken);
         return download
             ? TypedResults.File(Encoding.UTF8.GetBytes(dataset.Dictionary), "text/plain", "dictionary.conf")
-            : visit.Show<DictionaryPage>($"Dataset {name}", dataset);
+            : request.Show<DictionaryPage>($"Dataset {name}", dataset);
     }
 
-    private async Task<IResult> ShowStudyAsync(Visit visit, string study)
+    private async Task<IResult> ShowStudyAsync(ConsoleRequest request, string study)
     {
-        var details = await user.AskAsync<StudyDetails>(new ShowStudy(study), visit.Cancel);
-        return visit.Show<StudyPage>($"Study {study}", details);
+        var details = await user.AskAsync<StudyDetails>(new ShowStudy(study), request.CancellationToken);
+        return request.Show<StudyPage>($"Study {study}", details);
     }
 
-    private async Task<IResult> ShowJobAsync(Visit visit, string job, int? until)
+    private async Task<IResult> ShowJobAsync(ConsoleRequest request, string job, int? until)
     {
-        var grid = await user.AskAsync<RoundGrid>(new ShowGrid(until, job), visit.Cancel);
+        var grid = await user.AskAsync<RoundGrid>(new ShowGrid(until, job), request.CancellationToken);
 
         // Only 'job show' has the reasons that researchers alone can read.
         var status = user.Allows<ShowJob>()
-            ? await user.AskAsync<JobDetails>(new ShowJob(grid.Job), visit.Cancel)
-            : (await ListJobsAsync(visit)).FirstOrDefault(one => one.Name == grid.Job) ?? throw HubsWord.RefuseKind();
+            ? await user.AskAsync<JobDetails>(new ShowJob(grid.Job), request.CancellationToken)
+            : (await ListJobsAsync(request)).FirstOrDefault(one => one.Name == grid.Job)
+                ?? throw UnverifiedReply.RefuseKind();
         var model = new JobPage.Model(status, grid)
         {
             MayExport = user.Allows<ExportJob>(),
@@ -118,41 +122,41 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
             MayAbort = user.Allows<AbortJob>(),
         };
         if (status.IsDone && model.MayExport)
-            model = model with { Result = await FetchResultAsync(visit, status.Name) };
+            model = model with { Result = await FetchResultAsync(request, status.Name) };
         if (model.MayExport)
-            model = model with { Note = await DescribeResultAsync(visit, status) };
-        return visit.Show<JobPage>($"Job {grid.Job}", model);
+            model = model with { Note = await DescribeResultAsync(request, status) };
+        return request.Show<JobPage>($"Job {grid.Job}", model);
     }
 
-    private Task<OpenResult> FetchResultAsync(Visit visit, string job) =>
-        OperatorClient.FetchResultAsync(user.Hub, job, visit.Cancel);
+    private Task<DecryptedResult> FetchResultAsync(ConsoleRequest request, string job) =>
+        OperatorClient.FetchResultAsync(user.Hub, job, request.CancellationToken);
 
-    private async Task<string> DescribeResultAsync(Visit visit, JobStatus job) =>
-        (await user.AskAsync<StudyDetails>(new ShowStudy(job.Study), visit.Cancel))
+    private async Task<string> DescribeResultAsync(ConsoleRequest request, JobStatus job) =>
+        (await user.AskAsync<StudyDetails>(new ShowStudy(job.Study), request.CancellationToken))
             .FindResultState(job.Name).Describe();
 
-    private async Task<IResult> ShowReportAsync(Visit visit, string job)
+    private async Task<IResult> ShowReportAsync(ConsoleRequest request, string job)
     {
-        var opened = await FetchResultAsync(visit, job);
+        var opened = await FetchResultAsync(request, job);
         var study = await user.AskAsync<StudyDetails>(
-            new ShowStudy(opened.Evidence.Claim.Study.Plan.Name), visit.Cancel);
+            new ShowStudy(opened.Evidence.Claim.Study.Plan.Name), request.CancellationToken);
         var result = opened.RequireResult();
-        return visit.ShowReport(ResultExport.FindOutdated(opened.Evidence, study) is { } outdated
+        return request.ShowReport(ResultExport.FindOutdated(opened.Evidence, study) is { } outdated
             ? result.Warn(StudyFaults.ResultOutdated, outdated)
             : result);
     }
 
     // The archive holds exactly what 'job export --out' writes.
-    private async Task<IResult> DownloadAsync(Visit visit, string job)
+    private async Task<IResult> DownloadAsync(ConsoleRequest request, string job)
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-export-").FullName;
         try
         {
             var quiet = new ProgressLog(_ => { }, clock);
-            await ResultExport.ExportAsync(user.Hub, job, folder, quiet, visit.Cancel);
+            await ResultExport.ExportAsync(user.Hub, job, folder, quiet, request.CancellationToken);
             var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
                 bufferSize: 1 << 16, FileOptions.DeleteOnClose);
-            await ZipFile.CreateFromDirectoryAsync(folder, archive, visit.Cancel);
+            await ZipFile.CreateFromDirectoryAsync(folder, archive, request.CancellationToken);
             archive.Position = 0;
             return TypedResults.File(archive, "application/zip", $"{job}.zip");
         }
@@ -162,32 +166,34 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         }
     }
 
-    private async Task<IResult> ShowMembersAsync(Visit visit)
+    private async Task<IResult> ShowMembersAsync(ConsoleRequest request)
     {
         var model = new MembersPage.Model(
-            await user.AskAsync<MemberListing>(new ListMembers(), visit.Cancel), await ListHospitalsAsync(visit));
+            await user.AskAsync<MemberListing>(new ListMembers(), request.CancellationToken),
+            await ListHospitalsAsync(request));
         if (user.Allows<SuspendHospital>())
         {
             model = model with
             {
                 IsOperator = true,
-                Applicants = (await user.AskAsync<RequestListing>(new PullRequests(), visit.Cancel)).Requests,
-                Nodes = (await user.AskAsync<NodeListing>(new ShowCluster(), visit.Cancel)).Nodes,
+                Applicants = (await user.AskAsync<RequestListing>(new PullRequests(), request.CancellationToken))
+                    .Requests,
+                Nodes = (await user.AskAsync<NodeListing>(new ShowCluster(), request.CancellationToken)).Nodes,
             };
         }
-        return visit.Show<MembersPage>("Members", model);
+        return request.Show<MembersPage>("Members", model);
     }
 
-    private async Task<IResult> ShowTrailAsync(Visit visit, string? since, string? person)
+    private async Task<IResult> ShowTrailAsync(ConsoleRequest visit, string? since, string? person)
     {
         var request = new ListTrail(since is "" ? null : since, person is "" ? null : person);
-        var trail = await user.AskAsync<TrailListing>(request, visit.Cancel);
+        var trail = await user.AskAsync<TrailListing>(request, visit.CancellationToken);
         return visit.Show<TrailPage>("Who did what", new TrailPage.Model(request, trail.Entries));
     }
 
-    private async Task<IResult> ChangeAsync(Visit visit, OperatorRequest change, string next)
+    private async Task<IResult> ChangeAsync(ConsoleRequest request, OperatorRequest change, string next)
     {
-        await user.AskAsync<HubReply>(change, visit.Cancel);
-        return visit.GoTo(next);
+        await user.AskAsync<HubReply>(change, request.CancellationToken);
+        return request.GoTo(next);
     }
 }

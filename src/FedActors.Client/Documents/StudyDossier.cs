@@ -16,7 +16,7 @@ namespace FedActors.Client.Documents;
 public static class StudyDossier
 {
     // The assumed-colluders of a new policy. A job that is not planned may assume as few.
-    private const int UsualColluders = 1;
+    private const int DefaultColluders = 1;
 
     /// <param name="dictionary">A file; null for those of the planned jobs, or else the one beside the study.</param>
     /// <exception cref="FaultException">A file has faults, or the document cannot be written.</exception>
@@ -24,7 +24,7 @@ public static class StudyDossier
     {
         var plan = StudyFile.Read(study);
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
-        var beside = Path.Combine(Path.GetDirectoryName(study) ?? "", DictionaryFile.UsualName);
+        var beside = Path.Combine(Path.GetDirectoryName(study) ?? "", DictionaryFile.DefaultName);
         var ofJobs = planned.SelectMany(job => job.Job.Dictionary).DistinctBy(column => column.Name).ToList();
         var columns = dictionary is null && ofJobs.Count > 0
             ? new DataDictionary(ofJobs)
@@ -39,12 +39,12 @@ public static class StudyDossier
         StudyColumns.RequireDefinitions(plan, columns);
 
         var colluders = planned.Where(job => job.Job.Privacy.IsDistributed)
-            .Select(job => job.Job.Privacy.AssumedColluders).Append(UsualColluders).Min();
-        var access = new AccessWords(plan, planned, StudyAccess.UsualLeastCount, colluders);
-        var words = new StudyWords(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
+            .Select(job => job.Job.Privacy.AssumedColluders).Append(DefaultColluders).Min();
+        var access = new AccessLevelText(plan, planned, StudyAccess.DefaultMinCount, colluders);
+        var words = new StudyDescription(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
         var document = new WordFile(Dossier.Name(words));
-        foreach (var passage in Dossier.Write(words))
-            document.Add(passage);
+        foreach (var section in Dossier.Write(words))
+            document.Add(section);
         document.Write(output);
     }
 }

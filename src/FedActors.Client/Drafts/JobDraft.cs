@@ -16,7 +16,7 @@ namespace FedActors.Client.Drafts;
 public sealed class JobDraft
 {
     // A table with more columns beside the names of images is an image encoder's.
-    private const int MostBesideImages = 100;
+    private const int MaxBesideImages = 100;
 
     private readonly TargetDraft _target;
     private readonly string _query;
@@ -29,7 +29,7 @@ public sealed class JobDraft
     {
         _target = target;
         _query = query.Write(target.Condition is null ? null : $"{target.Condition} AS {Sql.Name(target.Plan.Name)}");
-        var table = PatientQuery.Read(source with { Query = _query }, column => column is "patient" or "hospital");
+        var table = PatientSqlQuery.Read(source with { Query = _query }, column => column is "patient" or "hospital");
         _dictionary = DictionaryDraft.Propose(table);
         var check = new DictionaryCheck(table, source);
         var inputs = _dictionary.Entries
@@ -38,10 +38,10 @@ public sealed class JobDraft
         _table = check.Apply(new DataDictionary(_dictionary.Entries.Except(broken)));
         foreach (var entry in broken)
             Questions[entry.Name] = $"'{entry.Name}' has values that are not plain numbers. What do they mean?";
-        var doubts = new InputDoubts(_table, target.Plan);
+        var concerns = new SuspiciousInputs(_table, target.Plan);
         foreach (var entry in inputs.Except(broken))
         {
-            if (doubts.Ask(entry) is { } question)
+            if (concerns.Ask(entry) is { } question)
                 Questions[entry.Name] = question;
         }
     }
@@ -51,14 +51,14 @@ public sealed class JobDraft
 
     /// <summary>Writes a new job file and, beside it, its dictionary. Then says what to do next.</summary>
     /// <exception cref="FaultException">FA-3001: one of the files exists, or cannot be written.</exception>
-    public static void Write(string path, TableSurvey survey, TargetDraft target, ProgressLog progress)
+    public static void Write(string path, TableProfile profile, TargetDraft target, ProgressLog progress)
     {
         var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
         var dictionary = Path.ChangeExtension(path, ".dictionary.conf");
         OutputFile.RequireNew(path);
         OutputFile.RequireNew(dictionary);
-        var query = survey.DraftQuery(folder);
-        var source = survey.LocateFrom(folder);
+        var query = profile.DraftQuery(folder);
+        var source = profile.LocateFrom(folder);
         var draft = new JobDraft(query, target, source);
         using (var file = OutputFile.Create(path))
             file.Write(draft.WriteJob(ChooseName(path), Path.GetFileName(dictionary)));
@@ -91,7 +91,7 @@ public sealed class JobDraft
             $"name = {name}",
             $"dataset = {name}",
             $"dictionary = {HoconWriter.WriteText(dictionary)}",
-            $"model {{ kind = {ModelFacts.NameRegression(_target.Plan.Kind!.Value)} }}",
+            $"model {{ kind = {ModelMetadata.NameRegression(_target.Plan.Kind!.Value)} }}",
             target.Time.Length == 0
                 ? $"target = {HoconWriter.WriteText(target.Column)}"
                 : HoconWriter.WriteLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
@@ -117,7 +117,7 @@ public sealed class JobDraft
     private bool NamesImages()
     {
         var columns = _dictionary.Entries.Length;
-        if (_table.Files is not { } files || columns > MostBesideImages)
+        if (_table.Files is not { } files || columns > MaxBesideImages)
             return false;
         var images = files.Words.Count(file =>
             Data.Scripts.ReferencedFiles.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));

@@ -12,7 +12,7 @@ internal static class DefinitionSection
     public const string Populations = "populations";
 
     /// <param name="owner">Receives the faults.</param>
-    public static ImmutableArray<Definition> ReadVariables(HoconReader owner) =>
+    public static ImmutableArray<NamedExpression> ReadVariables(HoconReader owner) =>
         ReadAll(owner.Section(Variables), (entry, name) => Read(entry, name, "is") with
         {
             Unit = entry.Text("unit", ""),
@@ -22,18 +22,19 @@ internal static class DefinitionSection
         });
 
     /// <inheritdoc cref="ReadVariables"/>
-    public static ImmutableArray<Definition> ReadPopulations(HoconReader owner) =>
+    public static ImmutableArray<NamedExpression> ReadPopulations(HoconReader owner) =>
         ReadAll(owner.Section(Populations), (entry, name) => Read(entry, name, "where"));
 
-    private static Definition Read(HoconReader entry, string name, string key) =>
+    private static NamedExpression Read(HoconReader entry, string name, string key) =>
         new(name, entry.Filled(key, "The definition is empty.", $"Write {key} = \"age >= 80\"."))
         {
             Label = entry.Text("label", ""),
         };
 
-    private static ImmutableArray<Definition> ReadAll(HoconReader section, Func<HoconReader, string, Definition> read)
+    private static ImmutableArray<NamedExpression> ReadAll(
+        HoconReader section, Func<HoconReader, string, NamedExpression> read)
     {
-        var definitions = ImmutableArray.CreateBuilder<Definition>();
+        var definitions = ImmutableArray.CreateBuilder<NamedExpression>();
         foreach (var name in section.KeysAsWritten)
         {
             var entry = section.Section(name);

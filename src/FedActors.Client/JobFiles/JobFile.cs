@@ -52,17 +52,17 @@ public sealed class JobFile
     /// <summary>The weights that the job brings; null if it names no file with weights.</summary>
     public GlobalModel? Start => _reader.Own.Weights;
 
-    /// <inheritdoc cref="OwnSettingsReader.Network"/>
+    /// <inheritdoc cref="AnalysisSettingsReader.Network"/>
     public NetworkDescription? Network => _reader.Own.Network;
 
-    /// <inheritdoc cref="OwnSettingsReader.RunsScript"/>
+    /// <inheritdoc cref="AnalysisSettingsReader.RunsScript"/>
     public bool RunsScript => _reader.Own.RunsScript;
 
     /// <summary>The graphs and frozen weights of the <see cref="Network"/>; empty if the job has none.</summary>
     public ReadOnlyMemory<byte> Graph => Read().Terms.FindFile(AttachedFile.Network)?.FindContent() ?? default;
 
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
-    public ModelFacts? FinishedModel => _reader.Own.Finished?.Model.Facts;
+    public ModelMetadata? FinishedModel => _reader.Own.Finished?.Model.Facts;
 
     /// <summary>Whether <c>model.from</c> names an earlier job of the study's plan.</summary>
     public bool TestsPlannedJob => Finished?.PlannedJob is not null;
@@ -134,7 +134,7 @@ public sealed class JobFile
     /// <exception cref="FaultException">The job has faults. They name this file.</exception>
     public AnalysisRun Check(JobContext job)
     {
-        var budget = new ReadingBudget(ThreadClock.Limit);
+        var budget = new ParsingBudget(ThreadClock.Limit);
         return NameInFaults(() => budget.Run(() => AnalysisRun.Open(job.Compile(), _catalog.Create)));
     }
 
@@ -173,7 +173,7 @@ public sealed class JobFile
     }
 
     /// <summary>A place on this machine for the job's script. It runs in the researcher's own Python.</summary>
-    public ScriptSite PlaceScript(string folder, Action<string> log) => new(
+    public ScriptWorkspace PlaceScript(string folder, Action<string> log) => new(
         folder, PythonEnvironment.FindLocal(), file => Read().Terms.FindFile(file.Name)?.FindContent()?.ToArray(), log);
 
     /// <summary>The query that presents a simulation's patients.</summary>

@@ -22,7 +22,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private readonly SettingReader _records = new();
 
     /// <summary>The reader of the analysis's keys.</summary>
-    public OwnSettingsReader Own => field ??= new OwnSettingsReader(_records) { Planned = ListSourcesOfModel() };
+    public AnalysisSettingsReader Own =>
+        field ??= new AnalysisSettingsReader(_records) { Planned = ListSourcesOfModel() };
 
     /// <summary>Whether the job is about to join the plan of its study, which has the jobs before it.</summary>
     public bool IsBeingPlanned { get; init; }
@@ -33,7 +34,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     /// <summary>Null if the job names an unknown analysis.</summary>
     public AnalysisKind? Analysis { get; private set; }
 
-    private List<IdleSetting> Idle { get; set; } = [];
+    private List<UnusedSetting> Idle { get; set; } = [];
 
     /// <summary>Reads everything except the data section.</summary>
     /// <returns>Null if the job has faults.</returns>
@@ -46,8 +47,9 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var config = text.Given;
         var job = HoconReader.Of(config, "job", text.Path, faults);
         var terms = ReadTerms(job);
-        _records.ByHand[typeof(ImmutableArray<Definition>)] = (section, _) => DefinitionSection.ReadVariables(section);
-        _records.ByHand[typeof(Definition)] = ReadPopulation;
+        _records.ByHand[typeof(ImmutableArray<NamedExpression>)] = (section, _) =>
+            DefinitionSection.ReadVariables(section);
+        _records.ByHand[typeof(NamedExpression)] = ReadPopulation;
         var settings = _records.Read<JobSettings>(job);
         settings = settings with
         {
@@ -72,7 +74,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             terms = terms.Attach(file);
         var context = new JobContext(terms, settings.WithOwn(own));
         var all = analysis.ListIdleSettings(context).Concat(_records.KeysOfOtherOptions)
-            .Concat(IdleSetting.ListForPrivacy(settings.Privacy));
+            .Concat(UnusedSetting.ListForPrivacy(settings.Privacy));
         Idle = [.. all.DistinctBy(idle => idle.Key)];
         foreach (var idle in Idle)
             CheckIdle(job, idle);
@@ -122,7 +124,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         return study.MinimumCount;
     }
 
-    private Definition? ReadPopulation(HoconReader job, string key)
+    private NamedExpression? ReadPopulation(HoconReader job, string key)
     {
         var known = DefinitionSection.ReadPopulations(job).AddRange(study?.Populations ?? []);
         if (!job.Has(key))
@@ -133,7 +135,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             ? "Define it in the job's section populations, or give the job its study with --study."
             : $"The populations are: {string.Join(", ", known.Select(one => one.Name).DefaultIfEmpty("none"))}.";
         if (population is null && !job.IsFaulty(key))
-            job.Report(InputFaults.UnknownName, $"There is no population '{PeerText.Safe(name)}'.", key, fix);
+            job.Report(InputFaults.UnknownName, $"There is no population '{UntrustedText.Safe(name)}'.", key, fix);
         return population;
     }
 
@@ -149,7 +151,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         if (privacy.IsDistributed && !IsGiven("privacy.minimum-survivors"))
             privacy =
-                privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.CountLeast()) };
+                privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.CountMin()) };
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
             privacy = privacy with { Clip = 1, DerivesClip = true };
         var mode = section.IsFaulty("mode") ? PrivacyMode.Off : privacy.Mode;
@@ -180,8 +182,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         if (catalog.Find(name) is { } analysis)
             return analysis;
         var names = catalog.Kinds.Select(kind => kind.Name).ToList();
-        var hint = NearestName.Of(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
-        job.Report(JobFaults.UnknownAnalysis, $"There is no analysis '{PeerText.Safe(name)}'.", AnalysisKey,
+        var hint = SpellingSuggestion.Of(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+        job.Report(JobFaults.UnknownAnalysis, $"There is no analysis '{UntrustedText.Safe(name)}'.", AnalysisKey,
             $"{hint}Known analyses: {string.Join(", ", names)}.");
         return null;
     }
@@ -248,7 +250,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         return owners.Contains(written.Length > 0 ? written : JobSettings.DefaultAnalysis);
     }
 
-    private void CheckIdle(HoconReader job, IdleSetting idle)
+    private void CheckIdle(HoconReader job, UnusedSetting idle)
     {
         if (!text.IsOverridden(idle.Key) && !text.IsWritten(idle.Key))
             return;

@@ -71,7 +71,7 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
     {
         if (!File.Exists(Path.Combine(folder, SignatureFile.Name)))
             return null;
-        var claim = new SignedFolder(folder).ReadSignatures().Evidence.Claim;
+        var claim = new ResultFolderVerifier(folder).ReadSignatures().Evidence.Claim;
         return claim.Result == Digest.Of(File.ReadAllBytes(Path.Combine(folder, "result.json"))) ? claim : null;
     }
 

@@ -43,7 +43,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
     public static JobSource Complete(JobSource job, ImmutableArray<DeclaredColumn> columns)
     {
         if (!job.Has("name"))
-            job = job.Rename(ContentName.None);
+            job = job.Rename(ContentBasedName.None);
         return job.Has(DictionaryFile.Key)
             ? job
             : job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(columns)));
@@ -82,7 +82,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
     {
         if (Columns is not { } columns)
             return Prepare(source, soFar);
-        return ContentName.Give(Trim(Prepare(Complete(source, columns), soFar), source, soFar));
+        return ContentBasedName.Give(Trim(Prepare(Complete(source, columns), soFar), source, soFar));
     }
 
     private CompiledJob Prepare(JobSource source, StudyPlan soFar)

@@ -15,10 +15,10 @@ internal static class ScriptSettingsSection
     /// <returns>The texts of the settings, sorted by key.</returns>
     public static ImmutableArray<string> Read(HoconReader reader)
     {
-        if (reader.Keys.Count > ScriptSetting.MostSettings)
+        if (reader.Keys.Count > ScriptSetting.MaxSettings)
         {
             reader.Report(InputFaults.ValueOutOfRange, $"There are {reader.Keys.Count} settings.", "",
-                $"Give at most {ScriptSetting.MostSettings}.");
+                $"Give at most {ScriptSetting.MaxSettings}.");
             return [];
         }
         return [.. reader.Keys.Select(key => $"{ReadSetting(reader, key)}")];

@@ -37,7 +37,7 @@ internal sealed class SettingReader
     public Func<object, HoconReader, object> Complete { get; set; } = (record, _) => record;
 
     /// <summary>The keys that only other options of the job's choices have.</summary>
-    public List<IdleSetting> KeysOfOtherOptions { get; } = [];
+    public List<UnusedSetting> KeysOfOtherOptions { get; } = [];
 
     /// <inheritdoc cref="Core.Steps.AnalysisKind.ListChoices"/>
     public Func<string, ImmutableArray<string>> ListChoices { get; set; } = _ => [];
@@ -124,7 +124,7 @@ internal sealed class SettingReader
             if (IsGiven(section, field))
                 ReadPlain(section, field);
             var owners = string.Join(" or ", choice.ListOwners(field.Key));
-            KeysOfOtherOptions.Add(new IdleSetting(
+            KeysOfOtherOptions.Add(new UnusedSetting(
                 $"{path}.{field.Key}", $"the {choice.Key} is {choice.Name(record)}",
                     $"set {path}.{choice.Key} = {owners}"));
         }

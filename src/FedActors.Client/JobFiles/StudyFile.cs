@@ -78,7 +78,7 @@ public static class StudyFile
                 "study.explore.analyses",
                 $"Write some of: {string.Join(", ", catalog.Kinds.Select(kind => kind.Name))}."));
         var unsigned = new SignedStudy(Federation: default, plan, plan.People[0], Signature: default);
-        new TrialReader(catalog, ThreadClock.Limit).Read(unsigned);
+        new RequestCostCheck(catalog, ThreadClock.Limit).Read(unsigned);
         var planned = new StudyReader(catalog.Create).ReadPlanned(unsigned).Known;
         foreach (var job in planned)
         {
@@ -148,8 +148,8 @@ public static class StudyFile
     }
 
     private static int ReadMinimumCount(HoconReader study) => study.Has("minimum-count")
-        ? (int)study.Integer("minimum-count", 1, StudyRules.LargestMinimumCount)
-        : StudyPlan.UsualMinimumCount;
+        ? (int)study.Integer("minimum-count", 1, StudyRules.MaxMinimumCount)
+        : StudyPlan.DefaultMinimumCount;
 
     private static LegalFacts ReadLegal(HoconReader legal)
     {
@@ -159,10 +159,10 @@ public static class StudyFile
         return facts;
     }
 
-    private static Exploration ReadExploration(HoconReader explore)
+    private static ExploratoryJobs ReadExploration(HoconReader explore)
     {
-        var exploration = new Exploration(
-            [.. explore.Texts("analyses").Distinct()], (int)explore.Integer("jobs", 0, StudyRules.MostJobs));
+        var exploration = new ExploratoryJobs(
+            [.. explore.Texts("analyses").Distinct()], (int)explore.Integer("jobs", 0, StudyRules.MaxJobs));
         explore.Done();
         return exploration;
     }
@@ -170,9 +170,9 @@ public static class StudyFile
     private static StudyPlan ReadPrivacy(HoconReader privacy, StudyPlan plan)
     {
         var budget = new PrivacyBudget(
-            privacy.Number("epsilon", 1e-6, PrivacyRange.LargestEpsilon), privacy.Number("delta", 1e-300, 0.5));
+            privacy.Number("epsilon", 1e-6, PrivacyRange.MaxEpsilon), privacy.Number("delta", 1e-300, 0.5));
         if (privacy.Has("unplanned-jobs"))
-            plan = plan with { UnplannedJobs = (int)privacy.Integer("unplanned-jobs", 0, StudyRules.MostJobs) };
+            plan = plan with { UnplannedJobs = (int)privacy.Integer("unplanned-jobs", 0, StudyRules.MaxJobs) };
         privacy.Done();
         return plan with { Budget = budget };
     }

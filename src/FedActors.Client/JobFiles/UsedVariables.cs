@@ -15,14 +15,14 @@ internal static partial class UsedVariables
 {
     /// <param name="inherited">Those of the study, and of the model that the job tests.</param>
     /// <param name="tested">The columns of that model.</param>
-    public static ImmutableArray<Definition> List(
-        JobContext job, AnalysisCatalog catalog, IEnumerable<Definition> inherited, IEnumerable<string> tested)
+    public static ImmutableArray<NamedExpression> List(
+        JobContext job, AnalysisCatalog catalog, IEnumerable<NamedExpression> inherited, IEnumerable<string> tested)
     {
         var own = job.Settings.Variables.AddRange(ListUnnamed(job, catalog));
         var texts = ListTexts(job.Settings.Own).Concat(job.Conditions).Concat(own.Select(variable => variable.Is));
         var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text)).Concat(tested)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var used = new List<Definition>();
+        var used = new List<NamedExpression>();
 
         // A variable can only use earlier ones.
         foreach (var variable in inherited.Reverse().Where(variable => names.Contains(variable.Name)))
@@ -34,13 +34,13 @@ internal static partial class UsedVariables
     }
 
     // An input such as I(weight < 2500) is a variable with its text as its name.
-    private static IEnumerable<Definition> ListUnnamed(JobContext job, AnalysisCatalog catalog)
+    private static IEnumerable<NamedExpression> ListUnnamed(JobContext job, AnalysisCatalog catalog)
     {
         var dictionary = new DataDictionary(job.Dictionary);
         var listed = catalog.FindListed(job)?.Names ?? [];
         return listed.Where(name => Call().IsMatch(name) && dictionary.Find(name) is null)
             .Where(name => !job.Dictionary.IsEmpty || name.StartsWith("I(", StringComparison.Ordinal))
-            .Select(name => new Definition(name, name));
+            .Select(name => new NamedExpression(name, name));
     }
 
     private static IEnumerable<string> ListTexts(JsonElement value) => value.ValueKind switch

@@ -40,7 +40,7 @@ public static class NotebookPatients
     /// <exception cref="FaultException">FA-4008: the result predicts nothing. Or the patients do not fit it.
     /// </exception>
     public static async Task<List<NotebookColumn>> PredictAsync(
-        NotebookRequest request, ProgressLog progress, CancellationToken cancel)
+        NotebookRequest request, ProgressLog progress, CancellationToken cancellationToken)
     {
         var folder = request.Folder;
         var frame = request.RequireFrame();
@@ -51,13 +51,13 @@ public static class NotebookPatients
         var model = ResultFolder.ReadModel(folder);
         if (model.Facts.Script is not null)
         {
-            var numbers = await new ScriptPredictor(request, model, result.Hospitals).PredictAsync(cancel);
+            var numbers = await new ScriptPredictor(request, model, result.Hospitals).PredictAsync(cancellationToken);
             return [.. ListColumns(model.Facts, numbers)];
         }
-        var patients = new NewPatients(model, frame.ToSource(), [], readsTarget: false, cancel);
+        var patients = new TablePredictor(model, frame.ToSource(), [], readsTarget: false, cancellationToken);
         // The notebook has shown the warnings of a regression. Of any Cox model, its users expect a relative hazard.
         var isRegression = result.WeightsSha256 is null || model.Facts.Outcome == OutcomeKind.Survival;
-        foreach (var note in isRegression ? patients.Doubts : patients.Notes)
+        foreach (var note in isRegression ? patients.Concerns : patients.Notes)
             progress.Note(note);
         if (patients.Network?.Masks is [_, ..] masks)
             return [new("mask", [.. masks])];
@@ -75,10 +75,10 @@ public static class NotebookPatients
     private static NotebookColumn ToColumn(RisksUntil risks) =>
         new($"p:{NumberText.Of(risks.Time)}", [.. risks.Risks.Cast<object>()]);
 
-    private static IEnumerable<NotebookColumn> ListColumns(ModelFacts model, double[] numbers)
+    private static IEnumerable<NotebookColumn> ListColumns(ModelMetadata model, double[] numbers)
     {
         if (model.Outcome != OutcomeKind.Labels)
-            yield return new NotebookColumn("response", NewPatients.ListAnswers(model, numbers));
+            yield return new NotebookColumn("response", TablePredictor.ListAnswers(model, numbers));
         foreach (var (k, name) in model.Classes.Index())
         {
             var probabilities = numbers.Chunk(model.Classes.Length).Select(object (own) => own[k]);

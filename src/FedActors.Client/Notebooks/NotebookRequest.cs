@@ -50,11 +50,12 @@ public sealed record NotebookRequest
     public string Folder { get; init; } = "out";
 
     /// <exception cref="FaultException">The text is no request. The fault quotes none of it.</exception>
-    public static async Task<NotebookRequest> ReadAsync(Stream json, CancellationToken cancel)
+    public static async Task<NotebookRequest> ReadAsync(Stream json, CancellationToken cancellationToken)
     {
         try
         {
-            return await JsonSerializer.DeserializeAsync<NotebookRequest>(json, Json, cancel) ?? new NotebookRequest();
+            return await JsonSerializer.DeserializeAsync<NotebookRequest>(json, Json, cancellationToken)
+                ?? new NotebookRequest();
         }
         catch (JsonException e)
         {

@@ -21,75 +21,79 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
 
     /// <summary>Signs and submits the request's job. If the hub knows it already, nothing changes.</summary>
     /// <exception cref="FaultException">The job has faults, or the hub refuses it.</exception>
-    public async Task<JobAccepted> SubmitAsync(NotebookRequest request, CancellationToken cancel)
+    public async Task<JobAccepted> SubmitAsync(NotebookRequest request, CancellationToken cancellationToken)
     {
-        var study = await _researcher.FetchStudyAsync($"{request.Study}", cancel);
+        var study = await _researcher.FetchStudyAsync($"{request.Study}", cancellationToken);
         var plan = study.Plan;
         var source = NotebookRequest.ReadJob(request.Job);
-        var columns = source.Has(DictionaryFile.Key) ? [] : await FetchColumnsAsync(plan, cancel);
+        var columns = source.Has(DictionaryFile.Key) ? [] : await FetchColumnsAsync(plan, cancellationToken);
         var complete = PlanCompiler.Complete(source, columns);
-        var submission = await _researcher.PrepareAsync(complete, study, cancel);
+        var submission = await _researcher.PrepareAsync(complete, study, cancellationToken);
         var job = PlanCompiler.Trim(submission.Job, source, plan);
-        var named = ContentName.Give(job);
+        var named = ContentBasedName.Give(job);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
-        var wasAsked = job.Terms.Name == ContentName.None
+        var wasAsked = job.Terms.Name == ContentBasedName.None
             && study.FindSubmission(named) is { } earlier && study.MayHaveBegun(earlier);
-        job = wasAsked ? named : ContentName.FindPlanned(OutlineModel(job, complete, source, plan), plan) ?? named;
-        return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancel)).Document;
+        job = wasAsked ? named : ContentBasedName.FindPlanned(OutlineModel(job, complete, source, plan), plan) ?? named;
+        return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancellationToken))
+            .Document;
     }
 
     /// <summary>Waits for a job's end, and fetches its result.</summary>
     /// <exception cref="FaultException">The fault with which the job has failed.</exception>
-    public async Task<NotebookResult> FetchAsync(JobAccepted job, NotebookRequest request, CancellationToken cancel)
+    public async Task<NotebookResult> FetchAsync(
+        JobAccepted job, NotebookRequest request, CancellationToken cancellationToken)
     {
-        await _researcher.AwaitAsync(job, cancel);
+        await _researcher.AwaitAsync(job, cancellationToken);
         var folder = Locate(request, job.Job);
-        return new NotebookResult(await ResultExport.ExportAsync(hub, job.Job, folder, progress, cancel), folder);
+        return new NotebookResult(
+            await ResultExport.ExportAsync(hub, job.Job, folder, progress, cancellationToken), folder);
     }
 
     /// <summary>The folder for a job or a study. Two federations can have the same names, so each has a folder.
     /// </summary>
     public string Locate(NotebookRequest request, string name)
     {
-        var federation = ContentName.Write("federation", hub.RequirePerson().Roster.Federation);
+        var federation = ContentBasedName.Write("federation", hub.RequirePerson().Roster.Federation);
         return Path.GetFullPath(Path.Combine(request.Folder, federation, name));
     }
 
     /// <summary>Signs the request's study, and sends it to the data officers. With a reason, it is an amendment.
     /// </summary>
     /// <exception cref="FaultException">The study or one of its jobs has faults, or the hub refuses it.</exception>
-    public async Task<StudyDetails> ProposeAsync(NotebookRequest request, CancellationToken cancel)
+    public async Task<StudyDetails> ProposeAsync(NotebookRequest request, CancellationToken cancellationToken)
     {
         var plan = request.Study is JsonValue path
             ? StudyFile.Read($"{path}", note: progress.Note)
-            : await CompileAsync(request, cancel);
+            : await CompileAsync(request, cancellationToken);
         var signed = request.Reason is { } reason
-            ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancel)
+            ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancellationToken)
             : _researcher.Sign(plan);
-        var reply = await OperatorClient.AnswerAsync(hub, signed, cancel);
+        var reply = await OperatorClient.AnswerAsync(hub, signed, cancellationToken);
         if (reply.Mark is { } mark)
             progress.Note(mark);
         return (StudyDetails)reply.Document;
     }
 
     /// <summary>Answers for a study that the hub has, or for the plan of a new one.</summary>
-    public async Task<object> DescribeAsync(NotebookTerms terms, CancellationToken cancel)
+    public async Task<object> DescribeAsync(NotebookNetworkInputs terms, CancellationToken cancellationToken)
     {
         var plan = terms.Request.Study is JsonValue name
-            ? (await _researcher.FetchStudyAsync($"{name}", cancel)).Plan
+            ? (await _researcher.FetchStudyAsync($"{name}", cancellationToken)).Plan
             : new StudyDraft(terms.Request.Study, hub.RequirePerson().Name).WithoutJobs;
-        return terms.Describe(plan, await FetchColumnsAsync(plan, cancel));
+        return terms.Describe(plan, await FetchColumnsAsync(plan, cancellationToken));
     }
 
     /// <summary>The dictionary that most hospitals have for a dataset, with the keys of its file.</summary>
-    public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancel) =>
-        DictionaryFile.Describe(await FetchColumnsAsync(new OperatorRequest.ShowDataset(name), cancel));
+    public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancellationToken) =>
+        DictionaryFile.Describe(await FetchColumnsAsync(new OperatorRequest.ShowDataset(name), cancellationToken));
 
     /// <summary>The dictionary of a study's hospitals, with the labels that this machine has first seen.</summary>
-    public async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(StudyPlan study, CancellationToken cancel)
+    public async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(
+        StudyPlan study, CancellationToken cancellationToken)
     {
         var request = new OperatorRequest.ShowDataset(study.Dataset, string.Join(',', study.Hospitals));
-        return hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancel));
+        return hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancellationToken));
     }
 
     // A planned test knew only the job of its model. To compare with it, this test must forget that job's result.
@@ -106,17 +110,18 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     }
 
     private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(
-        OperatorRequest.ShowDataset request, CancellationToken cancel)
+        OperatorRequest.ShowDataset request, CancellationToken cancellationToken)
     {
-        var dataset = await OperatorClient.AskAsync<DatasetDetails>(hub, request, cancel);
+        var dataset = await OperatorClient.AskAsync<DatasetDetails>(hub, request, cancellationToken);
         foreach (var difference in dataset.Differences)
             progress.Note(difference);
         return dataset.Columns;
     }
 
-    private async Task<StudyPlan> CompileAsync(NotebookRequest request, CancellationToken cancel)
+    private async Task<StudyPlan> CompileAsync(NotebookRequest request, CancellationToken cancellationToken)
     {
         var draft = new StudyDraft(request.Study, hub.RequirePerson().Name);
-        return draft.Compile(draft.NeedsDictionary ? await FetchColumnsAsync(draft.WithoutJobs, cancel) : []);
+        return draft.Compile(
+            draft.NeedsDictionary ? await FetchColumnsAsync(draft.WithoutJobs, cancellationToken) : []);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
     /// <returns>As <see cref="TrainedModel.Predict"/>.</returns>
     /// <exception cref="FaultException">FA-4050: the job names no script, or that gives no predictions. Or the script
     /// fails, or the patients do not fit the job.</exception>
-    public async Task<double[]> PredictAsync(CancellationToken cancel)
+    public async Task<double[]> PredictAsync(CancellationToken cancellationToken)
     {
         if (model.Facts.Outcome == OutcomeKind.Nothing)
             throw Refuse("The job has no target, so its script sends no predictions.", "Name a target.");
@@ -54,9 +54,10 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
             if (folder.Files.CheckMissing() is { } missing)
                 throw new FaultException(missing);
             await using var trainer = new ScriptTrainer(file.PlaceScript(scratch.FullName, log: _ => { }), folder);
-            if ((await trainer.PrepareAsync(job, cancel)).Fault is { } fault)
+            if ((await trainer.PrepareAsync(job, cancellationToken)).Fault is { } fault)
                 throw new FaultException(fault);
-            return ReadAnswers(await trainer.PredictAsync(model.Weights.ParameterBytes(), cancel), patients.Count);
+            return ReadAnswers(
+                await trainer.PredictAsync(model.Weights.ParameterBytes(), cancellationToken), patients.Count);
         }
         finally
         {
@@ -70,7 +71,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
     // A simulation writes the dictionary that it ran with.
     private JobContext AddDictionary(JobContext job)
     {
-        var file = Path.Combine(request.Folder, DictionaryFile.UsualName);
+        var file = Path.Combine(request.Folder, DictionaryFile.DefaultName);
         if (File.Exists(file))
         {
             var entries = DictionaryFile.Read(file, DictionarySection.Read).Entries;
@@ -78,12 +79,12 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         }
         if (job.Dictionary.IsEmpty)
             throw Refuse("Nothing says which columns the script gets.",
-                $"Save the dataset's dictionary as {DictionaryFile.UsualName} in this folder.");
+                $"Save the dataset's dictionary as {DictionaryFile.DefaultName} in this folder.");
         return job;
     }
 
     // A new patient may lie outside the range of the training, and need not pass the job's filter.
-    private Records ReadPatients(AnalysisRun run, IEnumerable<string> withheld, PatientSource source)
+    private PatientRecords ReadPatients(AnalysisRun run, IEnumerable<string> withheld, PatientSource source)
     {
         var inputs = model.Design.Inputs;
         var sources = model.Variables.ListSources(inputs).Entries.Select(column => column.Name);
@@ -105,7 +106,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
         var outcomes = Target.Columns.Select(column => DrawOutcomes(column, table.Rows, random));
         table = table with { Columns = [.. table.Columns, .. model.Variables.Compute(inputs, table), .. outcomes] };
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        return new Records(table, rows, rows);
+        return new PatientRecords(table, rows, rows);
     }
 
     private Column DrawOutcomes(string name, int rows, SplitMix64 random)

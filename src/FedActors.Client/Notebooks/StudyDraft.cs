@@ -60,7 +60,7 @@ public sealed class StudyDraft
         foreach (var (source, job) in entries)
             files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job, plan, folder);
         files[StudyFileName] = WriteStudy(files.Keys);
-        files[DictionaryFile.UsualName] =
+        files[DictionaryFile.DefaultName] =
             HoconWriter.Write(new JsonObject { [DictionaryFile.Key] = DictionaryFile.Describe(columns) });
         OutputFile.Write(folder, () => WriteAll(folder, files));
 
@@ -115,7 +115,7 @@ public sealed class StudyDraft
 
         // The folder gets the network too. Its name follows from its content, so it replaces no other.
         var content = File.ReadAllBytes($"{network}");
-        var name = $"{ContentName.Write("network", Digest.Of(content))}.safetensors";
+        var name = $"{ContentBasedName.Write("network", Digest.Of(content))}.safetensors";
         OutputFile.Write(folder, () => File.WriteAllBytes(Path.Combine(folder, name), content));
         model["file"] = name;
         return HoconWriter.Write(new JsonObject { ["job"] = keys.DeepClone() });

@@ -20,7 +20,8 @@ public enum EnrolmentStage
 
 /// <summary>The steps of a hub, a hospital or a person from an invitation to the admission. Each can be repeated.
 /// </summary>
-public sealed class Enrolment(InvitationFile invitation, IdentityFolder folder, ProxyPlan proxy, ProgressLog progress)
+public sealed class Enrolment(
+    InvitationFile invitation, IdentityFolder folder, ProxyOptions proxy, ProgressLog progress)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
@@ -46,7 +47,7 @@ public sealed class Enrolment(InvitationFile invitation, IdentityFolder folder, 
     });
 
     /// <summary>Sends the request to the hub, unless the member is the hub itself.</summary>
-    public async Task<EnrolmentStage> AskAsync(CancellationToken cancel)
+    public async Task<EnrolmentStage> AskAsync(CancellationToken cancellationToken)
     {
         if (folder.ReadMembers() is { } members)
             folder.FinishJoining(members);
@@ -54,7 +55,7 @@ public sealed class Enrolment(InvitationFile invitation, IdentityFolder folder, 
             return folder.IsWaiting ? EnrolmentStage.Unsent : EnrolmentStage.Admitted;
         try
         {
-            var isAdmitted = await MembershipClient.JoinAsync(folder, [], proxy, progress.Clock, cancel);
+            var isAdmitted = await MembershipClient.JoinAsync(folder, [], proxy, progress.Clock, cancellationToken);
             return isAdmitted ? EnrolmentStage.Admitted : EnrolmentStage.Waiting;
         }
         catch (FaultException away) when (away.ExitCode == ExitCode.CannotConnect)
@@ -65,16 +66,16 @@ public sealed class Enrolment(InvitationFile invitation, IdentityFolder folder, 
     }
 
     /// <summary>Returns when the office has admitted the member.</summary>
-    public async Task WaitAsync(CancellationToken cancel)
+    public async Task WaitAsync(CancellationToken cancellationToken)
     {
         progress.Say($"Waiting for the office. Read it this code by telephone: {Code}");
         while (folder.IsWaiting)
         {
-            await Task.Delay(Interval, progress.Clock, cancel);
+            await Task.Delay(Interval, progress.Clock, cancellationToken);
             try
             {
                 if (invitation.Role != Role.Hub)
-                    await MembershipClient.JoinAsync(folder, [], proxy, progress.Clock, cancel);
+                    await MembershipClient.JoinAsync(folder, [], proxy, progress.Clock, cancellationToken);
             }
             catch (FaultException away) when (away.Faults[0].Number == RuntimeFaults.HubUnreachable)
             {

@@ -70,7 +70,7 @@ public sealed class FederationOffice(CertificateAuthority authority)
     /// <summary>Takes over what these members files say, and this copy of the office has missed.</summary>
     /// <exception cref="FaultException">FA-7012, FA-7013: a file is missing or forged. Then nothing changes.
     /// </exception>
-    public CatchUpReport CatchUp(string[] paths)
+    public OfficeRecoveryReport CatchUp(string[] paths)
     {
         var files = paths.Select(path => MembersFile.Open(MembersFile.ReadBytes(path), Fingerprint, path)).ToList();
         var missed = files.FindAll(file => !authority.State.Knows(file.List));
@@ -81,7 +81,7 @@ public sealed class FederationOffice(CertificateAuthority authority)
         var after = Members.Members.Select(member => member.Name).ToList();
         var listed = before.Concat(missed.SelectMany(file => file.List.Members).Select(member => member.Name));
         var doubtful = authority.State.Invitations.Where(invitation => invitation.IsDoubtful);
-        return new CatchUpReport(
+        return new OfficeRecoveryReport(
             HadMissed: missed.Count > 0, Joined: [.. after.Except(before)], Revoked: [.. listed.Except(after)],
             Uninvited: [.. doubtful.Select(invitation => invitation.Name)]);
     }

@@ -25,11 +25,12 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
 
     /// <summary>As <see cref="TrainedModel.Predict"/>. The number for a mask is its share of all pixels.</summary>
     /// <exception cref="FaultException">The table does not fit, or no row has a prediction.</exception>
-    public double[] Predict(Table table, CancellationToken cancel)
+    public double[] Predict(Table table, CancellationToken cancellationToken)
     {
         if (Network.Mask is { } mask)
             Masks = [.. Enumerable.Repeat(Pack(Enumerable.Repeat(double.NaN, mask.Length)), table.Rows)];
-        var numbers = model.Predict(table, records => ComputeAsync(records, cancel).GetAwaiter().GetResult());
+        var numbers =
+            model.Predict(table, records => ComputeAsync(records, cancellationToken).GetAwaiter().GetResult());
         var lost = numbers.Count(double.IsNaN) / model.Facts.Layout.Outputs;
         if (lost > 0 && lost == table.Rows)
             throw new FaultException(new Fault(InputFaults.DataFileMissing,
@@ -56,13 +57,14 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
     private static byte[] Pack(IEnumerable<double> pixels) =>
         MemoryMarshal.AsBytes(pixels.Select(pixel => (float)pixel).ToArray().AsSpan()).ToArray();
 
-    private async Task<double[]> ComputeAsync(Records records, CancellationToken cancel)
+    private async Task<double[]> ComputeAsync(PatientRecords records, CancellationToken cancellationToken)
     {
         await using var local =
             new LocalRunner(model.Graph, path => new RunnerJob(Network, path, folders) { Trains = false }, Notes.Add);
         var weights = MemoryMarshal.Cast<byte, float>(model.Weights.ParameterBytes().Span).ToArray();
         var numbers = new List<double>();
-        await foreach (var answer in new NetworkModel(local.Runner, model.Facts).PredictAsync(weights, records, cancel))
+        await foreach (var answer in new NetworkModel(local.Runner, model.Facts)
+            .PredictAsync(weights, records, cancellationToken))
         {
             if (Network.Mask is null)
             {

@@ -20,23 +20,24 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     /// <returns>If a hospital has replaced its data since, the result has a warning that no file of it has.</returns>
     /// <exception cref="FaultException">The job has no result, or as for <see cref="Write"/>.</exception>
     public static async Task<JobResult> ExportAsync(
-        HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancel)
+        HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancellationToken)
     {
         new ResultFolder(folder).ProtectSimulation();
-        var opened = await OperatorClient.FetchResultAsync(hub, job, cancel);
+        var opened = await OperatorClient.FetchResultAsync(hub, job, cancellationToken);
         var result = opened.RequireResult();
         GlobalModel? weights = null;
         if (result.WeightsSha256 is not null)
         {
             var download = progress.FollowTransfer("Downloading the trained model");
-            weights = await OperatorClient.FetchWeightsAsync(hub, opened, download, cancel);
+            weights = await OperatorClient.FetchWeightsAsync(hub, opened, download, cancellationToken);
         }
-        var study = (await OperatorClient.FetchStudyAsync(hub, opened.Evidence.Claim.Study.Plan.Name, cancel)).Shown;
+        var study =
+            (await OperatorClient.FetchStudyAsync(hub, opened.Evidence.Claim.Study.Plan.Name, cancellationToken)).Shown;
         var export = new ResultExport(opened.Outcome.Result!, weights, opened.Evidence);
         var terms = opened.Evidence.Claim.Job.Job.Terms;
         if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
         {
-            var graph = await OperatorClient.FetchFileAsync(hub, terms.Study, network, cancel);
+            var graph = await OperatorClient.FetchFileAsync(hub, terms.Study, network, cancellationToken);
             export = export with { Graph = graph.AsMemory() };
         }
         export.Write(folder, progress);
@@ -81,7 +82,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             throw new FaultException(dispute with { Where = folder });
 
         foreach (var answer in unsigned)
-            progress.Note(PeerText.Safe($"{answer.Hospital} has not signed the result. {answer.Detail}"));
+            progress.Note(UntrustedText.Safe($"{answer.Hospital} has not signed the result. {answer.Detail}"));
         progress.Detail($"note: Anybody can check the result of {Evidence.Claim.Job.Job.Terms.FullName} offline: "
             + $"fedactors result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");
     }

@@ -94,7 +94,7 @@ public sealed class ResultFolder(string path)
         foreach (var (name, table) in tables)
             Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
         foreach (var figure in Figures.List(result))
-            Write(NameFile(figure), Encoding.UTF8.GetBytes(Pages.Render(figure)));
+            Write(NameFile(figure), Encoding.UTF8.GetBytes(PageRenderer.Render(figure)));
         if (RegressionModel.Find(result) is { } model)
             WriteModel(model);
     }
@@ -108,12 +108,14 @@ public sealed class ResultFolder(string path)
     public void WriteExport(
         JobResult result, GlobalModel? weights, ResultEvidence? evidence = null, ReadOnlyMemory<byte> graph = default)
     {
-        var story = evidence is null ? DataStory.None : DataStory.None with { Attribution = DescribeOrigin(evidence) };
+        var description = evidence is null
+            ? DataDescription.None
+            : DataDescription.None with { Attribution = DescribeOrigin(evidence) };
         ProtectSimulation();
         WriteResult(result);
         if (weights is not null)
             WriteModel(TrainedModel.Read(result, weights) with { Graph = graph });
-        WriteReport(new ReportView(result, story), evidence?.Claim.Study.Plan);
+        WriteReport(new ReportView(result, description), evidence?.Claim.Study.Plan);
     }
 
     /// <summary>Writes or deletes the file that marks an outdated result.</summary>
@@ -130,7 +132,7 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteStudy(StudyPaper paper)
     {
-        Write(StudyPage, Encoding.UTF8.GetBytes(Pages.Render(paper)));
+        Write(StudyPage, Encoding.UTF8.GetBytes(PageRenderer.Render(paper)));
 
         var report = new WordFile($"Statistical report: {paper.Title}");
         report.AddParagraph(paper.Purpose);
@@ -164,7 +166,7 @@ public sealed class ResultFolder(string path)
     public string WriteStudyCard(string job, ModelCardView card)
     {
         var name = $"{job}.{ModelCard}";
-        Write(name, Encoding.UTF8.GetBytes(Pages.Render(card)));
+        Write(name, Encoding.UTF8.GetBytes(PageRenderer.Render(card)));
         return Locate(name);
     }
 
@@ -190,10 +192,10 @@ public sealed class ResultFolder(string path)
     public void WriteReport(ReportView view, StudyPlan? study = null)
     {
         if (view.Model is not null)
-            Write(ModelCard, Encoding.UTF8.GetBytes(Pages.Render(new ModelCardView(view) { Study = study })));
+            Write(ModelCard, Encoding.UTF8.GetBytes(PageRenderer.Render(new ModelCardView(view) { Study = study })));
         if (view.Comparison?.Summary is { } summary)
             Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, MetricsJson.Indented), (byte)'\n']);
-        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(view)));
+        Write("report.html", Encoding.UTF8.GetBytes(PageRenderer.Render(view)));
     }
 
     /// <summary>
@@ -242,10 +244,10 @@ public sealed class ResultFolder(string path)
     {
         var plan = evidence.Claim.Study.Plan;
         var job = evidence.Claim.Job.Job.FirstRun;
-        var standing = plan.Jobs.Any(planned => planned.FirstRun.Hash == job.Hash)
+        var status = plan.Jobs.Any(planned => planned.FirstRun.Hash == job.Hash)
             ? $"Version {plan.Version} of the study plans this job."
             : $"This result is exploring: version {plan.Version} of the study does not plan its job.";
-        return $"{evidence.DescribeData()} {standing}";
+        return $"{evidence.DescribeData()} {status}";
     }
 
     // The folder may also hold the user's data under a table's name. Our own file begins with the table's columns.

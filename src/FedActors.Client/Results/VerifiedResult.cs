@@ -10,7 +10,7 @@ namespace FedActors.Client.Results;
 
 /// <summary>An exported result whose signatures and files are checked.</summary>
 /// <param name="Members">The members of the federation when the result was exported.</param>
-public sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
+public sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, VerifiedFiles Files)
 {
     public const string AcceptMissingSigners = "--accept-missing-signers";
 
@@ -27,7 +27,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
     /// </exception>
     public static VerifiedResult Check(string path, Digest fingerprint)
     {
-        var folder = new SignedFolder(path);
+        var folder = new ResultFolderVerifier(path);
         var signatures = folder.ReadSignatures();
         var evidence = signatures.Evidence;
         var where = Path.Combine(path, SignatureFile.Name);
@@ -35,7 +35,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 "The file holds an answer without a signature.", where, "Export the job again."));
         var members = MembersFile.Open([.. evidence.Members], fingerprint, where);
-        var fault = evidence.FindForgery(members.Roster, members.ListFormerKeys)
+        var fault = evidence.FindInvalidSignature(members.Roster, members.ListFormerKeys)
             ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
         if (fault is not null)
             throw new FaultException(fault with { Where = where });
@@ -54,7 +54,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         var missing = Files.Result.Hospitals.Except(Name(Signed)).ToList();
         if (missing.Count > 0)
             throw new FaultException(new Fault(ClientFaults.SignerMissing,
-                PeerText.Safe($"These hospitals of the result have not signed it: {string.Join(", ", missing)}."), path,
+                UntrustedText.Safe($"These hospitals of the result have not signed it: {string.Join(", ", missing)}."),
+                path,
                 "Ask them whether they were away, or computed another result. To rely on the other hospitals alone, "
                     + $"add {AcceptMissingSigners}."));
     }
@@ -79,7 +80,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
     };
 
     /// <summary>The lines for people.</summary>
-    public IEnumerable<string> Describe() => ListLines().Select(PeerText.Safe);
+    public IEnumerable<string> Describe() => ListLines().Select(UntrustedText.Safe);
 
     private IEnumerable<string> ListLines()
     {

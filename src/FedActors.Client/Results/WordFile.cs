@@ -28,7 +28,7 @@ public sealed class WordFile
     private const int Pixel = 12, EmuPerTwentieth = 635;
 
     // A longer table may go on over the end of a page.
-    private const int MostRowsTogether = 30;
+    private const int MaxRowsTogether = 30;
 
     private const string TitleStyle = "Title";
     private const string HeadingStyle = "Heading1";
@@ -41,17 +41,17 @@ public sealed class WordFile
 
     public WordFile(string title) => _body.Append(WriteParagraph(title, TitleStyle));
 
-    public void Add(Passage passage)
+    public void Add(PageSection section)
     {
-        if (passage.IsEmpty())
+        if (section.IsEmpty())
             return;
-        AddHeading(passage.Heading);
-        _body.Append(passage.Paragraphs.Select(text => WriteParagraph(text)));
-        if (passage.Facts.IsEmpty)
+        AddHeading(section.Heading);
+        _body.Append(section.Paragraphs.Select(text => WriteParagraph(text)));
+        if (section.Facts.IsEmpty)
             return;
         int[] widths = [NameWidth, TextWidth - NameWidth];
         var table = BeginTable(widths, hasInnerRules: true);
-        table.Append(passage.Facts.Select(fact => WriteRow([fact.Name, fact.Text], widths)));
+        table.Append(section.Facts.Select(fact => WriteRow([fact.Name, fact.Text], widths)));
         _body.Append(table);
     }
 
@@ -77,7 +77,7 @@ public sealed class WordFile
     /// <summary>A figure as a vector picture that fits the page, and its caption below.</summary>
     public void Add(Figure figure)
     {
-        var picture = new Metafile(Pages.Render(figure));
+        var picture = new EmfImage(PageRenderer.Render(figure));
         _pictures.Add(picture.ToBytes());
         var scale = Math.Min(Pixel, Math.Min(TextWidth / picture.Width, FigureHeight / picture.Height));
         var drawing = Draw(_pictures.Count, figure.Name,
@@ -89,15 +89,15 @@ public sealed class WordFile
     /// <summary>A table as a journal prints it: its title above, three rules, and its note below.</summary>
     public void Add(TextTable table)
     {
-        foreach (var (place, part) in table.Split().Index())
+        foreach (var (index, part) in table.Split().Index())
         {
-            _body.Append(WriteParagraph(place == 0 ? table.Title : $"{table.Title} (continued)", CaptionStyle));
+            _body.Append(WriteParagraph(index == 0 ? table.Title : $"{table.Title} (continued)", CaptionStyle));
             var widths = ChooseWidths(part);
             var written = BeginTable(widths, hasInnerRules: false);
             written.Append(WriteFigures([.. part.Head], widths, isHead: true, keepsNext: true));
             foreach (var row in part.Rows)
             {
-                var keepsNext = part.Rows.Length <= MostRowsTogether || !row[0].StartsWith(' ');
+                var keepsNext = part.Rows.Length <= MaxRowsTogether || !row[0].StartsWith(' ');
                 written.Append(WriteFigures(row, widths, isHead: false, keepsNext));
             }
             _body.Append(written);
@@ -113,10 +113,10 @@ public sealed class WordFile
         {
             var main = file.AddMainDocumentPart();
             main.AddNewPart<StyleDefinitionsPart>().Styles = DefineStyles();
-            foreach (var (place, picture) in _pictures.Index())
+            foreach (var (index, picture) in _pictures.Index())
             {
                 using var content = new MemoryStream(picture);
-                main.AddImagePart(ImagePartType.Emf, NamePicture(place + 1)).FeedData(content);
+                main.AddImagePart(ImagePartType.Emf, NamePicture(index + 1)).FeedData(content);
             }
             var body = (Body)_body.CloneNode(deep: true);
             body.Append(new SectionProperties(
@@ -180,13 +180,13 @@ public sealed class WordFile
     {
         const int Letter = 88, Padding = 260;
         var columns = table.Head.Select((head, k) => table.Rows.Select(row => row[k]).Append(head).ToList()).ToList();
-        var least = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureUnbroken));
+        var min = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureUnbroken));
         // In a table that is too wide, an interval may break, but no number or word.
-        if (least.Sum() > TextWidth)
-            least = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureLongestWord));
-        var wanted = columns.Zip(least, (cells, own) => 2 * Padding + Letter * cells.Max(cell => cell.Length) - own);
-        var room = Math.Max(0, TextWidth - least.Sum());
-        var widths = least.Zip(wanted, (own, more) => own + (double)room * more / wanted.Sum()).ToList();
+        if (min.Sum() > TextWidth)
+            min = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureLongestWord));
+        var wanted = columns.Zip(min, (cells, own) => 2 * Padding + Letter * cells.Max(cell => cell.Length) - own);
+        var room = Math.Max(0, TextWidth - min.Sum());
+        var widths = min.Zip(wanted, (own, more) => own + (double)room * more / wanted.Sum()).ToList();
         return [.. widths.Select(width => (int)(width * TextWidth / widths.Sum()))];
     }
 
@@ -200,7 +200,7 @@ public sealed class WordFile
     private static int MeasureLongestWord(string cell) => Join(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
 
     // Signs stay on their number's line.
-    private static string Join(string text) => Passage.Clean(text)
+    private static string Join(string text) => PageSection.Clean(text)
         .Replace(" %", "\u00a0%").Replace("< ", "<\u00a0").Replace("(n = ", "(n\u00a0=\u00a0")
         .Replace("% CI)", "%\u00a0CI)");
 
@@ -235,7 +235,7 @@ public sealed class WordFile
     // Sizes are in half points.
     private static Styles DefineStyles()
     {
-        var usual = new DocDefaults(
+        var defaults = new DocDefaults(
             new RunPropertiesDefault(new RunPropertiesBaseStyle(
                 new RunFonts { Ascii = "Calibri", HighAnsi = "Calibri" }, new FontSize { Val = "21" })),
             new ParagraphPropertiesDefault(new ParagraphPropertiesBaseStyle(
@@ -255,7 +255,7 @@ public sealed class WordFile
             Type = StyleValues.Paragraph,
             StyleId = NoteStyle,
         };
-        return new Styles(usual, DefineHeading(TitleStyle, "Title", size: 36),
+        return new Styles(defaults, DefineHeading(TitleStyle, "Title", size: 36),
             DefineHeading(HeadingStyle, "heading 1", size: 26), DefineHeading(CaptionStyle, "caption", size: 20),
             cells, notes);
     }

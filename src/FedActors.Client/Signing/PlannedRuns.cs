@@ -12,7 +12,7 @@ namespace FedActors.Client.Signing;
 internal static class PlannedRuns
 {
     /// <summary>The job under the name of its current run. A job that is not planned keeps its name.</summary>
-    public static CompiledJob Choose(CompiledJob job, CheckedStudy study, ProgressLog progress)
+    public static CompiledJob Choose(CompiledJob job, VerifiedStudy study, ProgressLog progress)
     {
         if (!study.Plan.Jobs.Any(planned => planned.Hash == job.Hash))
             return job;
@@ -30,7 +30,7 @@ internal static class PlannedRuns
 
     /// <summary>The jobs of an amendment. A job that may have begun keeps its revision, if nothing else in it has
     /// changed. Otherwise it would run again after an update, and spend its budget twice.</summary>
-    public static ImmutableArray<CompiledJob> KeepRevisions(ImmutableArray<CompiledJob> jobs, CheckedStudy study)
+    public static ImmutableArray<CompiledJob> KeepRevisions(ImmutableArray<CompiledJob> jobs, VerifiedStudy study)
     {
         var begun = study.Jobs.Where(study.MayHaveBegun).Select(job => FindRun(job).Job).ToHashSet();
         var earlier = study.Plan.Jobs.Where(job => begun.Contains(job.Terms.Name)).ToList();
@@ -56,7 +56,7 @@ internal static class PlannedRuns
     private static JobRun FindRun(JobHeader job) => JobRun.Parse(job.Terms.Name);
 
     // Only a person may spend budget a second time, or choose the model that a new run starts from.
-    private static string? ExplainNewRun(CompiledJob job, JobHeader last, CheckedStudy study)
+    private static string? ExplainNewRun(CompiledJob job, JobHeader last, VerifiedStudy study)
     {
         if (last.Plan != job.Hash)
             return "an amendment has changed it";

@@ -26,7 +26,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     // A hub may restart while a job runs.
-    private static readonly TimeSpan LongestOutage = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxOutage = TimeSpan.FromMinutes(5);
 
     private readonly MemberIdentity _person = hub.RequirePerson();
 
@@ -34,7 +34,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// and is sent as it is.</summary>
     public OperatorRequest.ProposeStudy SignStudy(string file)
     {
-        if (!file.EndsWith(StudyMemory.SignedEnding, StringComparison.Ordinal))
+        if (!file.EndsWith(LocalStudyStore.SignedEnding, StringComparison.Ordinal))
             return Sign(StudyFile.Read(file, note: progress.Note));
         try
         {
@@ -53,13 +53,13 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// reason already, the request repeats that version.</summary>
     /// <exception cref="FaultException">FA-8130: the file changes nothing.</exception>
     public Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
-        string file, string reason, CancellationToken cancel) =>
-        SignAmendmentAsync(StudyFile.Read(file, note: progress.Note), file, reason, cancel);
+        string file, string reason, CancellationToken cancellationToken) =>
+        SignAmendmentAsync(StudyFile.Read(file, note: progress.Note), file, reason, cancellationToken);
 
     internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
-        StudyPlan plan, string file, string reason, CancellationToken cancel)
+        StudyPlan plan, string file, string reason, CancellationToken cancellationToken)
     {
-        var study = await FetchStudyAsync(plan.Name, cancel);
+        var study = await FetchStudyAsync(plan.Name, cancellationToken);
         var newest = study.Signed;
         plan = plan with { Jobs = PlannedRuns.KeepRevisions(plan.Jobs, study) };
         var unchanged = newest with { Plan = plan with { Version = newest.Plan.Version, Reason = newest.Plan.Reason } };
@@ -72,9 +72,10 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     }
 
     /// <summary>Signs the version that ends a study.</summary>
-    public async Task<OperatorRequest.ProposeStudy> SignRetractionAsync(string name, CancellationToken cancel)
+    public async Task<OperatorRequest.ProposeStudy> SignRetractionAsync(
+        string name, CancellationToken cancellationToken)
     {
-        var newest = (await FetchStudyAsync(name, cancel)).Signed.Plan;
+        var newest = (await FetchStudyAsync(name, cancellationToken)).Signed.Plan;
         if (newest.IsRetracted)
             throw new FaultException(
                 new Fault(StudyFaults.StudyEnded, newest.DescribeEnd(), name, "Nothing is left to do."));
@@ -86,16 +87,18 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// Signs a job for a study, and submits it. Its files follow it.
     /// </summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
-    public async Task<Submitted> SubmitAsync(string study, string path, CancellationToken cancel)
+    public async Task<Submitted> SubmitAsync(string study, string path, CancellationToken cancellationToken)
     {
-        var shown = await FetchStudyAsync(study, cancel);
-        return await SubmitAsync(shown, await PrepareAsync(JobSource.Read(path), shown, cancel), path, cancel);
+        var shown = await FetchStudyAsync(study, cancellationToken);
+        return await SubmitAsync(
+            shown, await PrepareAsync(JobSource.Read(path), shown, cancellationToken), path, cancellationToken);
     }
 
     /// <summary>Compiles a job for a study.</summary>
-    internal async Task<JobSubmission> PrepareAsync(JobSource source, CheckedStudy study, CancellationToken cancel)
+    internal async Task<JobSubmission> PrepareAsync(
+        JobSource source, VerifiedStudy study, CancellationToken cancellationToken)
     {
-        var file = await OpenJobAsync(source, study.Plan, cancel);
+        var file = await OpenJobAsync(source, study.Plan, cancellationToken);
         if (file.QueryNotice is { } notice)
             progress.Note(notice);
         var submission = JobSubmission.Prepare(file, study.Plan, study.Signed.Federation);
@@ -107,26 +110,27 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     }
 
     /// <summary>Submits a job as the study has planned it. The hub has its files already.</summary>
-    public async Task<JobAccepted> SubmitPlannedAsync(CheckedStudy study, CompiledJob job, CancellationToken cancel) =>
-        (await SubmitAsync(study, new JobSubmission(job), job.Terms.Name, cancel)).Document;
+    public async Task<JobAccepted> SubmitPlannedAsync(
+        VerifiedStudy study, CompiledJob job, CancellationToken cancellationToken) =>
+        (await SubmitAsync(study, new JobSubmission(job), job.Terms.Name, cancellationToken)).Document;
 
     /// <summary>Shows the progress of a submitted job until it is done.</summary>
     /// <exception cref="FaultException">The fault with which the job has failed or was aborted.</exception>
-    public Task AwaitAsync(JobAccepted submitted, CancellationToken cancel)
+    public Task AwaitAsync(JobAccepted submitted, CancellationToken cancellationToken)
     {
         progress.Detail(submitted.New
             ? $"Job {submitted.Job} is submitted."
             : $"Job {submitted.Job} was submitted earlier. A job runs only once. To ask again, give it another name.");
-        return AwaitEndAsync(submitted.Job, cancel);
+        return AwaitEndAsync(submitted.Job, cancellationToken);
     }
 
     /// <inheritdoc cref="AwaitAsync"/>
-    public async Task AwaitEndAsync(string job, CancellationToken cancel) =>
-        RequireDone(await FollowAsync(job, cancel));
+    public async Task AwaitEndAsync(string job, CancellationToken cancellationToken) =>
+        RequireDone(await FollowAsync(job, cancellationToken));
 
     /// <inheritdoc cref="OperatorClient.FetchStudyAsync"/>
-    public Task<CheckedStudy> FetchStudyAsync(string name, CancellationToken cancel) =>
-        OperatorClient.FetchStudyAsync(hub, name, cancel);
+    public Task<VerifiedStudy> FetchStudyAsync(string name, CancellationToken cancellationToken) =>
+        OperatorClient.FetchStudyAsync(hub, name, cancellationToken);
 
     /// <summary>Passes the fault of a job on, with its remedy and its exit code.</summary>
     /// <param name="end">The status of a job that has ended.</param>
@@ -136,7 +140,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (end.IsDone)
             return;
         throw new FaultException(end.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
-            $"{HubsWord.Lead}Job '{end.Name}' has {end.Stage}: {end.Reason}", "", "'fedactors job show' says more."));
+            $"{UnverifiedReply.Lead}Job '{end.Name}' has {end.Stage}: {end.Reason}", "",
+            "'fedactors job show' says more."));
     }
 
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
@@ -144,7 +149,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (plan.Version == 1 && StudyRules.CheckCase(plan.Name, hub.Memory!.ListStudies(), "study.name") is { } twin)
             throw new FaultException(twin);
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
-        progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.UsualLeastCount).Forecast());
+        progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).Forecast());
         return Send(plan);
     }
 
@@ -155,7 +160,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         new(JsonSerializer.Serialize(study, StudyJson.Options)) { Files = [.. study.Plan.ListFiles()] };
 
     internal async Task<Submitted> SubmitAsync(
-        CheckedStudy study, JobSubmission submission, string path, CancellationToken cancel)
+        VerifiedStudy study, JobSubmission submission, string path, CancellationToken cancellationToken)
     {
         var job = Sign(PlannedRuns.Choose(submission.Job, study, progress), study, path);
         var request = new OperatorRequest.SubmitJob(
@@ -163,20 +168,20 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         {
             Files = [.. submission.Files.Intersect(job.Job.Terms.Files)],
         };
-        var reply = await OperatorClient.AnswerAsync(hub, request, cancel);
+        var reply = await OperatorClient.AnswerAsync(hub, request, cancellationToken);
         var accepted = (JobAccepted)reply.Document;
         if (study.DescribeReview(accepted.Job) is { } review)
             progress.Note(review);
         return new Submitted(accepted, reply.Text, reply.Mark);
     }
 
-    private SignedJob Sign(CompiledJob job, CheckedStudy study, string path)
+    private SignedJob Sign(CompiledJob job, VerifiedStudy study, string path)
     {
         var names = study.Jobs.Select(known => known.Terms.Name);
         if (StudyRules.CheckCase(job.Terms.Name, names, $"{path}: job.name") is { } twin)
             throw new FaultException(twin);
         var run = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadJob(study.Signed, job, path).Run;
-        new TrialReader(AnalysisCatalog.BuiltIn, ThreadClock.Limit).Read(study.Signed, job);
+        new RequestCostCheck(AnalysisCatalog.BuiltIn, ThreadClock.Limit).Read(study.Signed, job);
         if (run.FindFaults([.. study.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
             throw new FaultException(faults);
 
@@ -190,7 +195,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     }
 
     // If model.from names a job of the study instead of a folder, the checks need that job's result.
-    private async Task<JobFile> OpenJobAsync(JobSource source, StudyPlan study, CancellationToken cancel)
+    private async Task<JobFile> OpenJobAsync(JobSource source, StudyPlan study, CancellationToken cancellationToken)
     {
         if (source.FindEvaluatedJob() is not { } earlier)
             return source.Open(study);
@@ -200,7 +205,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         try
         {
             await ResultExport.ExportAsync(
-                hub, $"{study.Name}.{earlier}", folder, progress with { Say = _ => { } }, cancel);
+                hub, $"{study.Name}.{earlier}", folder, progress with { Say = _ => { } }, cancellationToken);
             return source.Set(JobSource.ModelKey, JsonSerializer.Serialize(folder)).Open(study);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.UnknownJob)
@@ -216,15 +221,15 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     }
 
     // Returns the job's status at its end.
-    private async Task<JobStatus> FollowAsync(string job, CancellationToken cancel)
+    private async Task<JobStatus> FollowAsync(string job, CancellationToken cancellationToken)
     {
-        var news = new JobNews(progress);
+        var news = new JobWatchFilter(progress);
         long? awaySince = null;
         while (true)
         {
             try
             {
-                await foreach (var reply in OperatorClient.WatchAsync(hub, job, cancel))
+                await foreach (var reply in OperatorClient.WatchAsync(hub, job, cancellationToken))
                 {
                     awaySince = null;
                     if (reply.Document is JobStatus end)
@@ -237,14 +242,14 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                 if (awaySince is null)
                     progress.Say($"{e.Faults[0].What} Trying again.");
                 awaySince ??= progress.Clock.GetTimestamp();
-                if (progress.Clock.GetElapsedTime(awaySince.Value) > LongestOutage)
+                if (progress.Clock.GetElapsedTime(awaySince.Value) > MaxOutage)
                     throw;
             }
-            await Task.Delay(Pause, progress.Clock, cancel);
+            await Task.Delay(Pause, progress.Clock, cancellationToken);
         }
     }
 }
 
 /// <summary>The hub's answer to a submitted job.</summary>
-/// <inheritdoc cref="CheckedReply" path="/param"/>
+/// <inheritdoc cref="VerifiedReply" path="/param"/>
 public sealed record Submitted(JobAccepted Document, string Text, string? Mark);

@@ -58,9 +58,9 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
     /// <summary>Submits all jobs, and writes each result into a folder with the job's name. A job that fails does not
     /// stop the others.</summary>
     /// <exception cref="FaultException">The study is unknown or plans no job, or the hub is away or lies.</exception>
-    public async Task<List<PlannedOutcome>> RunAsync(string name, string folder, CancellationToken cancel)
+    public async Task<List<PlannedOutcome>> RunAsync(string name, string folder, CancellationToken cancellationToken)
     {
-        var study = await _researcher.FetchStudyAsync(name, cancel);
+        var study = await _researcher.FetchStudyAsync(name, cancellationToken);
         var planned = study.Plan.Jobs;
         if (planned.IsEmpty)
             throw new FaultException(new Fault(JobFaults.UnknownJob, "The study plans no job.", name,
@@ -75,23 +75,23 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         }
         var outcomes = new List<PlannedOutcome>();
         foreach (var (job, submission) in planned.Zip(submissions))
-            outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancel));
-        await ReportAsync(study, outcomes, folder, cancel);
+            outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancellationToken));
+        await ReportAsync(study, outcomes, folder, cancellationToken);
         return outcomes;
 
         async Task<string> SubmitAsync(CompiledJob job) =>
-            (await _researcher.SubmitPlannedAsync(study, job, cancel)).Job;
+            (await _researcher.SubmitPlannedAsync(study, job, cancellationToken)).Job;
     }
 
     /// <summary>Writes the report of a study, with the history that its hospitals have signed.</summary>
     /// <param name="study">As it was when its jobs were submitted.</param>
     /// <exception cref="FaultException">The hub is away or lies, or a file could not be written.</exception>
     public async Task ReportAsync(
-        CheckedStudy study, List<PlannedOutcome> outcomes, string folder, CancellationToken cancel)
+        VerifiedStudy study, List<PlannedOutcome> outcomes, string folder, CancellationToken cancellationToken)
     {
-        // Only now do the hospitals' diaries have these jobs. If they also have a newer version, the report says so.
-        var record = await _researcher.FetchStudyAsync(study.Plan.Name, cancel);
-        var history = new StudyHistory(study.Versions, record.Diaries, Identify)
+        // Only now do the hospitals' timelines have these jobs. If they also have a newer version, the report says so.
+        var record = await _researcher.FetchStudyAsync(study.Plan.Name, cancellationToken);
+        var history = new StudyHistory(study.Versions, record.Timelines, Identify)
         {
             Submitted = [.. record.Jobs.Select(job => job.Terms.FullName)],
         };
@@ -118,7 +118,7 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         && !failure.Faults[0].Number.IsAnyOf(StudyFaults.SignatureWrong, ClientFaults.StudyGoesBack);
 
     private async Task<PlannedOutcome> FinishAsync(
-        string job, Task<string> submission, string parent, CancellationToken cancel)
+        string job, Task<string> submission, string parent, CancellationToken cancellationToken)
     {
         var folder = Path.Combine(parent, job);
         var name = "";
@@ -126,8 +126,8 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         {
             name = await submission;
             progress.Detail($"Waiting for job {name}.");
-            await _researcher.AwaitEndAsync(name, cancel);
-            var result = await ResultExport.ExportAsync(hub, name, folder, progress, cancel);
+            await _researcher.AwaitEndAsync(name, cancellationToken);
+            var result = await ResultExport.ExportAsync(hub, name, folder, progress, cancellationToken);
             return new PlannedOutcome(job, folder, result, Fault: null) { Run = name };
         }
         catch (FaultException e) when (IsFaultOfJob(e))

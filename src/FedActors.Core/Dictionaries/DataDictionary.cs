@@ -77,10 +77,10 @@ public sealed class DataDictionary
             return declared;
         if (StudyPlan.IsHospital(column))
             throw RefuseUnknownHospitals(where);
-        var nearest = NearestName.Of(column, Entries.Select(entry => entry.Name));
+        var nearest = SpellingSuggestion.Of(column, Entries.Select(entry => entry.Name));
         var hint = nearest is null ? "" : $"Did you mean '{nearest}'? ";
         throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
-            $"The dictionary declares no column '{PeerText.Safe(column)}'.", where,
+            $"The dictionary declares no column '{UntrustedText.Safe(column)}'.", where,
             $"{hint}A job reaches only declared columns. Correct the name, or declare the column."));
     }
 
@@ -108,7 +108,7 @@ public sealed class DataDictionary
 
     private DeclaredColumn? FindEntry(string column)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         if (StudyPlan.IsHospital(column))
             return _byName[column].FirstOrDefault();
         if (column.Length > NamePattern.Longest || IsReserved(column))

@@ -9,7 +9,7 @@ public static class DeclarationRules
     /// <summary>The limit for both ends of a range, and for a step. No step is smaller than its inverse.</summary>
     public const double Largest = 1e18;
 
-    private const int LongestEncoder = 300;
+    private const int MaxEncoderLength = 300;
 
     /// <summary>The place of a fault is the column and its key.</summary>
     public static IEnumerable<Fault> FindFaults(DeclaredColumn column)
@@ -21,7 +21,8 @@ public static class DeclarationRules
             ColumnType.Boolean or ColumnType.File => [],
             _ => [new Fault(InputFaults.UnknownName, "The column has no known type.", "type", "See docs/data.md.")],
         };
-        return faults.Concat(CheckOtherKeys(column)).Select(fault => fault with { Where = $"{column.Name}.{fault.Where}" });
+        return faults.Concat(CheckOtherKeys(column))
+            .Select(fault => fault with { Where = $"{column.Name}.{fault.Where}" });
     }
 
     private static IEnumerable<Fault> CheckNumber(DeclaredColumn column)
@@ -34,9 +35,10 @@ public static class DeclarationRules
         if (column.Minimum >= column.Maximum)
             yield return new Fault(InputFaults.ValueOutOfRange, "minimum is not below maximum.", "minimum", Fix);
         if (column.Step is < 1 / Largest or > Largest)
-            yield return new Fault(InputFaults.ValueOutOfRange, "step is out of range.", "step", "Give a step above 0.");
-        if (column.Encoder is { Length: 0 or > LongestEncoder })
-            yield return new Fault(InputFaults.ValueOutOfRange, $"An encoder has 1 to {LongestEncoder} characters.",
+            yield return new Fault(
+                InputFaults.ValueOutOfRange, "step is out of range.", "step", "Give a step above 0.");
+        if (column.Encoder is { Length: 0 or > MaxEncoderLength })
+            yield return new Fault(InputFaults.ValueOutOfRange, $"An encoder has 1 to {MaxEncoderLength} characters.",
                 "encoder", "Copy the line that 'fedactors-images encode' prints.");
     }
 
@@ -65,7 +67,8 @@ public static class DeclarationRules
                 InputFaults.NotAllowedTogether, "Only a number has an encoder.", "encoder", "Remove the key.");
         var hasKeysOfNumber = column is not { Unit: "", Minimum: null, Maximum: null, Step: null };
         if (column.Type != ColumnType.Number && hasKeysOfNumber)
-            yield return new Fault(InputFaults.NotAllowedTogether, "Only a number has a unit, a range or a step.", "type",
+            yield return new Fault(
+                InputFaults.NotAllowedTogether, "Only a number has a unit, a range or a step.", "type",
                 "Remove these keys, or declare a number.");
     }
 }

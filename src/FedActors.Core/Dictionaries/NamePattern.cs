@@ -7,12 +7,12 @@ namespace FedActors.Core.Dictionaries;
 public sealed class NamePattern(string text)
 {
     /// <summary>The most characters in a name or a pattern.</summary>
-    public const int Longest = StudyRules.LongestColumn;
+    public const int Longest = StudyRules.MaxColumnLength;
 
     /// <summary>The most patterns in one list.</summary>
-    public const int MostPatterns = 100;
+    public const int MaxPatterns = 100;
 
-    private const int MostStars = 4;
+    private const int MaxStars = 4;
 
     private readonly string[] _parts = text.Split('*');
 
@@ -21,10 +21,10 @@ public sealed class NamePattern(string text)
     {
         if (names.FirstOrDefault(name => name.Length > Longest) is { } tooLong)
             return $"The name '{tooLong[..20]}...' has more than {Longest} characters.";
-        if (names.FirstOrDefault(name => name.AsSpan().Count('*') > MostStars) is { } starry)
-            return $"The pattern '{starry}' has more than {MostStars} stars.";
-        if (names.Count(name => name.Contains('*', StringComparison.Ordinal)) > MostPatterns)
-            return $"More than {MostPatterns} names are patterns.";
+        if (names.FirstOrDefault(name => name.AsSpan().Count('*') > MaxStars) is { } withWildcards)
+            return $"The pattern '{withWildcards}' has more than {MaxStars} stars.";
+        if (names.Count(name => name.Contains('*', StringComparison.Ordinal)) > MaxPatterns)
+            return $"More than {MaxPatterns} names are patterns.";
         return null;
     }
 

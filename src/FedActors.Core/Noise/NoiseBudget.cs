@@ -10,7 +10,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Noise;
 
-/// <summary>All that a job with noise may release. Equal budgets have equal values.</summary>
+/// <summary>All that a job with differential privacy may release. Equal budgets have equal values.</summary>
 /// <param name="Privacy">The job's guarantee. It has no faults.</param>
 public sealed record NoiseBudget(PrivacyPlan Privacy)
 {
@@ -21,14 +21,14 @@ public sealed record NoiseBudget(PrivacyPlan Privacy)
     public int Parts { get; init; } = 1;
 
     /// <summary>The most parts that one sum takes.</summary>
-    public int DearestSum { get; init; } = 1;
+    public int MostCostlySum { get; init; } = 1;
 
     /// <summary>One part pays for this many sums at the job's sampling rate.</summary>
     public long SumsPerPart { get; init; } = 1;
 
     /// <summary>The parts that pay for failed attempts. Unless the job wants none, they suffice to repeat any one sum.
     /// </summary>
-    public long Reserve => Privacy.Spare == 0 ? 0 : Math.Max(DearestSum, (long)Math.Ceiling(Parts * Privacy.Spare));
+    public long Reserve => Privacy.Spare == 0 ? 0 : Math.Max(MostCostlySum, (long)Math.Ceiling(Parts * Privacy.Spare));
 
     /// <summary>The most parts that a ledger charges.</summary>
     public long Releases => Parts + Reserve;
@@ -53,15 +53,15 @@ public sealed record NoiseBudget(PrivacyPlan Privacy)
 
     private PrivacyTerms Calibrate()
     {
-        var multiplier = Privacy.NoiseMultiplier ?? FindLeastMultiplier(Privacy.Epsilon!.Value);
+        var multiplier = Privacy.NoiseMultiplier ?? FindMinMultiplier(Privacy.Epsilon!.Value);
         var part = new DpEvent.SampledGaussian(Privacy.SamplingRate, multiplier, SumsPerPart);
         return PrivacyTerms.Of(part, Releases, Privacy.Delta);
     }
 
-    private double FindLeastMultiplier(double epsilon)
+    private double FindMinMultiplier(double epsilon)
     {
-        var sums = Math.Min(PrivacyRange.MostSteps, Releases * SumsPerPart);
-        var least = Calibration.Noise(RdpAccountant.Integer, epsilon, Privacy.Delta, Privacy.SamplingRate, sums);
-        return least.NoiseMultiplier;
+        var sums = Math.Min(PrivacyRange.MaxSteps, Releases * SumsPerPart);
+        var min = NoiseCalibration.Noise(RdpAccountant.Integer, epsilon, Privacy.Delta, Privacy.SamplingRate, sums);
+        return min.NoiseMultiplier;
     }
 }

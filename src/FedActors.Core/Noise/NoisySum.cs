@@ -4,7 +4,7 @@ using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Noise;
 
-//  A sum with noise
+//  A noisy sum
 //      Draw patients by Poisson sampling, add their clipped contributions, round to a grid, and add discrete Gaussian
 //      noise: all of it, or this hospital's share.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;
@@ -18,28 +18,30 @@ namespace FedActors.Core.Noise;
 public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource random)
 {
     /// <summary>The grid of the released sums.</summary>
-    public NoisyGrid Grid { get => field ??= noise.ChooseGrid(hospitals); init; }
+    public QuantizationGrid Grid { get => field ??= noise.ChooseGrid(hospitals); init; }
 
     /// <inheritdoc cref="ClippedSum.FirstFailure"/>
     public Exception? FirstFailure { get; private set; }
 
     /// <summary>One sum on the grid.</summary>
     /// <param name="released">Receives the sum of the vectors, and then the number for the dropped patients.</param>
-    public async ValueTask ReleaseAsync(IPatientVectors patients, Memory<long> released, CancellationToken stop)
+    public async ValueTask ReleaseAsync(
+        IPatientVectors patients, Memory<long> released, CancellationToken cancellationToken)
     {
         using var stream = Grid.Open(random);
-        var sum = await DrawAndAddAsync(patients, stream, stop);
+        var sum = await DrawAndAddAsync(patients, stream, cancellationToken);
         Grid.Release(sum, noise.WeightCap, stream, released.Span);
     }
 
     /// <summary>Draws patients, and adds their clipped vectors.</summary>
     public async ValueTask<ClippedSum> DrawAndAddAsync(
-        IPatientVectors patients, NoiseStream stream, CancellationToken stop)
+        IPatientVectors patients, NoiseStream stream, CancellationToken cancellationToken)
     {
         using var drawn = MemoryPool<int>.Shared.Rent(Math.Max(1, patients.Patients));
         var count = noise.Sampling.Draw(stream.Words, patients.Patients, drawn.Memory.Span);
         var length = Grid.Dimension - 1;
-        var sum = await ClippedSum.AddAsync(patients, drawn.Memory[..count], length, noise.Privacy.Clip, stop);
+        var sum =
+            await ClippedSum.AddAsync(patients, drawn.Memory[..count], length, noise.Privacy.Clip, cancellationToken);
         FirstFailure ??= sum.FirstFailure;
         return sum;
     }

@@ -17,15 +17,15 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
 {
     /// <summary>A hospital's true number of patients may be at most this many times its public number. Otherwise the
     /// bound does not cover rounding errors.</summary>
-    public const int MostPatientsPerNominal = 16;
+    public const int MaxPatientsPerNominal = 16;
 
     // The limit of a hospital's public number in a sum of counts. A larger one needs more noise, because of rounding.
-    private const int MostNominalPatients = 1 << 18;
+    private const int MaxNominalPatients = 1 << 18;
 
     // Covers the rounding of a square root, and the small difference between shares of noise and one draw.
     private const double Margin = 1 + 1e-9;
 
-    private readonly ConcurrentDictionary<int, NoisyGrid> _byParticipants = [];
+    private readonly ConcurrentDictionary<int, QuantizationGrid> _byParticipants = [];
 
     public NoiseBudget Budget => budget;
 
@@ -72,7 +72,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         new(new NoiseBudget(job.Privacy), Math.Max(1, length), ChooseCapOfSum(job)) { RingBits = 64 };
 
     /// <summary>The noise of one of a job's sums. All patients take part, and the clip is 1.</summary>
-    /// <param name="parts">1 to <see cref="NoiseBudget.DearestSum"/>.</param>
+    /// <param name="parts">1 to <see cref="NoiseBudget.MostCostlySum"/>.</param>
     /// <inheritdoc cref="ForOnlySum"/>
     public static StepNoise ForSum(JobContext job, NoiseBudget budget, int length, int parts, int rounds = 1) =>
         new(budget, Math.Max(1, length), ChooseCapOfSum(job))
@@ -85,18 +85,19 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         };
 
     /// <summary>Whether the step's parts pay for it, and the budget's reserve can repeat it.</summary>
-    public bool IsCovered() => Parts >= 1 && Parts <= budget.DearestSum && (Parts == 1 || Privacy.SamplingRate == 1);
+    public bool IsCovered() => Parts >= 1 && Parts <= budget.MostCostlySum && (Parts == 1 || Privacy.SamplingRate == 1);
 
     /// <summary>The grid on which a hospital releases its sums, if so many hospitals are invited.</summary>
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon. FA-6050: a share of the noise is too
     /// small.</exception>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
-    public NoisyGrid ChooseGrid(int hospitals) => _byParticipants.GetOrAdd(hospitals, CreateGrid);
+    public QuantizationGrid ChooseGrid(int hospitals) => _byParticipants.GetOrAdd(hospitals, CreateGrid);
 
     /// <summary>The code of a step with <see cref="RingBits"/>. Its sums are in units of the clip.</summary>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
-    public FixedPointCode ChooseCode(int hospitals) =>
-        new(RingBits!.Value, hospitals, weightCap, range: 1, Dimension, mostScaleBits: NoisyGrid.BitsFor(Multiplier));
+    public FixedPointEncoding ChooseCode(int hospitals) =>
+        new(RingBits!.Value, hospitals, weightCap, range: 1, Dimension,
+            maxScaleBits: QuantizationGrid.BitsFor(Multiplier));
 
     /// <summary>Writes the noise into the view of an attempt. So all noise in one sum belongs to one plan.</summary>
     public CanonicalWriter WriteTo(CanonicalWriter writer, int hospitals)
@@ -162,16 +163,18 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     }
 
     private static int ChooseCapOfSum(JobContext job) =>
-        Math.Max(job.Settings.SecureAggregation.WeightCap, MostNominalPatients);
+        Math.Max(job.Settings.SecureAggregation.WeightCap, MaxNominalPatients);
 
-    private NoisyGrid CreateGrid(int hospitals)
+    private QuantizationGrid CreateGrid(int hospitals)
     {
         // The true number of patients may be above the public one, but not above this limit.
-        var mostUnits = (int)Math.Min(1L << 25, (long)MostPatientsPerNominal * weightCap);
+        var maxUnits = (int)Math.Min(1L << 25, (long)MaxPatientsPerNominal * weightCap);
         if (RingBits is null)
-            return new NoisyGrid(Dimension, Privacy.Clip, Multiplier, 1, NoisyGrid.BitsFor(Multiplier), mostUnits);
+            return new QuantizationGrid(
+                Dimension, Privacy.Clip, Multiplier, 1, QuantizationGrid.BitsFor(Multiplier), maxUnits);
 
         var shares = Privacy.IsDistributed ? Privacy.HonestSharesOf(hospitals) : 1;
-        return new NoisyGrid(Dimension, Privacy.Clip, Multiplier, shares, ChooseCode(hospitals).ScaleBits, mostUnits);
+        return new QuantizationGrid(
+            Dimension, Privacy.Clip, Multiplier, shares, ChooseCode(hospitals).ScaleBits, maxUnits);
     }
 }

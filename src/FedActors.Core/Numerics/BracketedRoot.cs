@@ -45,8 +45,8 @@ public static class BracketedRoot
             t = phi * phi < xi && (1 - phi) * (1 - phi) < 1 - xi
                 ? fa / (fb - fa) * (fc / (fb - fc)) + (c - a) / (b - a) * (fa / (fc - fa)) * (fb / (fc - fb))
                 : 0.5;
-            var least = Math.Min(0.5, tolerance * Math.Max(Math.Abs(a), Math.Abs(b)) / (2 * Math.Abs(b - a)));
-            t = double.IsNaN(t) ? 0.5 : Math.Clamp(t, least, 1 - least);
+            var min = Math.Min(0.5, tolerance * Math.Max(Math.Abs(a), Math.Abs(b)) / (2 * Math.Abs(b - a)));
+            t = double.IsNaN(t) ? 0.5 : Math.Clamp(t, min, 1 - min);
         }
         return fa <= 0 ? a : b;
     }

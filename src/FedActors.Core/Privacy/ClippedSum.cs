@@ -1,6 +1,7 @@
 //  Per-patient clipping: the enforcement point of differential privacy
 //      For each patient: compute her vector, catch any failure, clip the vector, and add it. So the clipping norm is
-//      the L2 sensitivity of the sum. NoisyGrid accepts no other sum, and no other code reads or changes this one.
+//      the L2 sensitivity of the sum. QuantizationGrid accepts no other sum, and no other code reads or changes this
+//      one.
 //  Dropped:  the last coordinate counts selected patients without a usable vector. Each adds the clipping norm to
 //            that coordinate, and nothing to the others.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1.
@@ -37,7 +38,8 @@ public sealed class ClippedSum
     /// <exception cref="ArgumentException">A patient would count twice.</exception>
     /// <exception cref="IncidentException">A failure concerns more than one patient.</exception>
     public static async ValueTask<ClippedSum> AddAsync(
-        IPatientVectors patients, ReadOnlyMemory<int> drawn, int length, double clip, CancellationToken stop)
+        IPatientVectors patients, ReadOnlyMemory<int> drawn, int length, double clip,
+        CancellationToken cancellationToken)
     {
         RequireAscending(drawn.Span);
         patients.Expect(drawn);
@@ -45,12 +47,12 @@ public sealed class ClippedSum
         var vector = new double[length];
         for (var i = 0; i < drawn.Length; i++)
         {
-            stop.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             var patient = drawn.Span[i];
             Array.Clear(vector);
             try
             {
-                await patients.WriteAsync(patient, vector, stop);
+                await patients.WriteAsync(patient, vector, cancellationToken);
             }
             catch (Exception e) when (ConcernsOnePatient(e))
             {
@@ -59,7 +61,7 @@ public sealed class ClippedSum
             }
             sum.Add(vector, patients.GetStatus(patient));
         }
-        stop.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
         return sum;
     }
 

@@ -23,7 +23,7 @@ public sealed class DiscreteGaussian
 {
     private const int TestBits = 12;
     private const int KnownBits = 32;
-    private const int SignPlace = 47;
+    private const int SignIndex = 47;
 
     /// <summary>Number of draws from the table before the marked draws are finished.</summary>
     private const int Stretch = 32 * GaussianBlock.Size;
@@ -32,9 +32,9 @@ public sealed class DiscreteGaussian
     private const int MarksAtOnce = 4;
 
     // A job needs about ten tables. These take ten megabytes.
-    private const int MostShared = 64;
+    private const int MaxShared = 64;
 
-    private static readonly LimitedCache<Rational, Lazy<DiscreteGaussian>> Shared = new(MostShared);
+    private static readonly LruCache<Rational, Lazy<DiscreteGaussian>> Shared = new(MaxShared);
 
     private readonly DyadicTable _table;
     private readonly int _scaleBits;
@@ -87,13 +87,13 @@ public sealed class DiscreteGaussian
     /// <summary>Overwrites <paramref name="noise"/> with independent random numbers.</summary>
     public void Fill(IRandomSource random, Span<long> noise)
     {
-        using var words = new RandomWords(random, noise.Length);
+        using var words = new RandomWordBuffer(random, noise.Length);
         Fill(words, noise);
     }
 
-    internal void Fill(RandomWords words, Span<long> noise) => Fill(words, noise, GaussianBlock.IsAccelerated);
+    internal void Fill(RandomWordBuffer words, Span<long> noise) => Fill(words, noise, GaussianBlock.IsAccelerated);
 
-    internal void Fill(RandomWords words, Span<long> noise, bool accelerated)
+    internal void Fill(RandomWordBuffer words, Span<long> noise, bool accelerated)
     {
         while (noise.Length >= GaussianBlock.Size)
         {
@@ -111,7 +111,7 @@ public sealed class DiscreteGaussian
 
     // Fills whole blocks, but finishes only the first draws. The others are not valid.
     [SkipLocalsInit]
-    private void Draw(RandomWords words, Span<long> noise, int count, bool accelerated)
+    private void Draw(RandomWordBuffer words, Span<long> noise, int count, bool accelerated)
     {
         Span<(ulong OfRest, ulong MinusZero)> marks = stackalloc (ulong, ulong)[Stretch / GaussianBlock.Size];
         marks = marks[..(noise.Length / GaussianBlock.Size)];
@@ -166,7 +166,7 @@ public sealed class DiscreteGaussian
     }
 
     // Uses one word for a draw: 16 bits for x, one for the sign, and the lowest bits for y.
-    private long Draw(RandomWords words)
+    private long Draw(RandomWordBuffer words)
     {
         while (true)
         {
@@ -177,7 +177,7 @@ public sealed class DiscreteGaussian
                 if (DrawRest(words, out var value) == 0)
                     return value;
             }
-            else if (Signed(x, word) is var value && (value != 0 || (word >> SignPlace & 1) == 0))
+            else if (Signed(x, word) is var value && (value != 0 || (word >> SignIndex & 1) == 0))
             {
                 return value;
             }
@@ -189,7 +189,7 @@ public sealed class DiscreteGaussian
     /// result.
     /// </summary>
     /// <returns>0, or 1 if the whole draw must be repeated.</returns>
-    private int DrawRest(RandomWords words, out long value)
+    private int DrawRest(RandomWordBuffer words, out long value)
     {
         // The first word has 13 bits for x and its kind, the sign, and y in the lowest bits. The second word is for the
         // test.
@@ -200,16 +200,16 @@ public sealed class DiscreteGaussian
         var isTested = (ulong)drawn & 1;
         var y = Lowest(word);
         value = Signed(x, word);
-        if (value == 0 && (word >> SignPlace & 1) != 0)
+        if (value == 0 && (word >> SignIndex & 1) != 0)
             return 1;
         if (x >= _surelyKept.Length)
             return isTested == 0 || IsKept(x, y, coin, words) ? 0 : 1;
         var bound = _surelyKept[x];
         var (first, second, surplus) = Uniforms(coin, bound);
-        var (least, most) = Gamma(x, y);
+        var (min, max) = Gamma(x, y);
         // The highest bit of a difference is the result of a comparison: first below gamma, then not below gamma/2.
-        var isUndone = first - least & most / 2 - (second << KnownBits - TestBits);
-        var isUnclear = first - most & ~isUndone | surplus - bound;
+        var isUndone = first - min & max / 2 - (second << KnownBits - TestBits);
+        var isUnclear = first - max & ~isUndone | surplus - bound;
         if (((ulong)isUnclear >> 63 & isTested) != 0)
             return IsKept(x, y, coin, words) ? 0 : 1;
         return (int)((ulong)isUndone >> 63 & isTested);
@@ -217,7 +217,7 @@ public sealed class DiscreteGaussian
 
     private long Signed(int x, ulong word)
     {
-        var sign = -(long)(word >> SignPlace & 1);
+        var sign = -(long)(word >> SignIndex & 1);
         return (((long)x << _scaleBits) + Lowest(word) ^ sign) - sign;
     }
 
@@ -235,7 +235,7 @@ public sealed class DiscreteGaussian
     /// <summary>Returns true with probability exp(-gamma), gamma = y (y + 2 k x)/(2 sigma^2). The first 12 bits of the
     /// first uniform number are known to be below <see cref="SurelyKept"/>.</summary>
     /// <param name="coin">The random word for the test.</param>
-    private bool IsKept(int x, long y, ulong coin, RandomWords words)
+    private bool IsKept(int x, long y, ulong coin, RandomWordBuffer words)
     {
         var bound = x < _surelyKept.Length ? _surelyKept[x] : SurelyKept(x);
         var (first, second, surplus) = Uniforms(coin, bound);
@@ -266,7 +266,7 @@ public sealed class DiscreteGaussian
     /// A lower and an upper bound on 2^32 gamma, from 16 bits of y. They decide almost all tests without wide numbers.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private (long Least, long Most) Gamma(int x, long y)
+    private (long Min, long Most) Gamma(int x, long y)
     {
         var part = (ulong)(y << 16 >> _scaleBits);
         var twice = (ulong)x << 17;
@@ -279,7 +279,7 @@ public sealed class DiscreteGaussian
     /// <param name="digit">The first <paramref name="bits"/> bits of the uniform number for k = 1.</param>
     /// <param name="next">The first 12 bits of the one for k = 2.</param>
     private static bool KeepsExp(
-        UInt128 numerator, UInt128 denominator, ulong digit, int bits, ulong next, RandomWords words)
+        UInt128 numerator, UInt128 denominator, ulong digit, int bits, ulong next, RandomWordBuffer words)
     {
         var k = 1u;
         for (; IsBelow(numerator, checked(denominator * k), digit, bits, words); k++)
@@ -287,12 +287,12 @@ public sealed class DiscreteGaussian
         return (k & 1) == 1;
     }
 
-    private static ulong Digit(RandomWords words) => words.Next() >> 64 - TestBits;
+    private static ulong Digit(RandomWordBuffer words) => words.Next() >> 64 - TestBits;
 
     /// <summary>Whether a uniform real number is below numerator/denominator. Draws only as many of its bits as needed.
     /// </summary>
     /// <param name="digit">Its first <paramref name="bits"/> bits.</param>
-    private static bool IsBelow(UInt128 numerator, UInt128 denominator, ulong digit, int bits, RandomWords words)
+    private static bool IsBelow(UInt128 numerator, UInt128 denominator, ulong digit, int bits, RandomWordBuffer words)
     {
         while (numerator < denominator)
         {
@@ -310,15 +310,15 @@ public sealed class DiscreteGaussian
     }
 
     // Splits each x into two values: one that is kept for every y, and one that must be tested.
-    private FixedPointEnclosure[] WithTests(FixedPointEnclosure[] sums)
+    private FixedPointInterval[] WithTests(FixedPointInterval[] sums)
     {
-        var split = new FixedPointEnclosure[2 * sums.Length];
-        var before = new FixedPointEnclosure(0, 0);
+        var split = new FixedPointInterval[2 * sums.Length];
+        var before = new FixedPointInterval(0, 0);
         for (var x = 0; x < sums.Length; x++)
         {
             var tested = x < _surelyKept.Length ? _surelyKept[x] : SurelyKept(x);
             var sure = (1 << TestBits) - tested;
-            split[2 * x] = new FixedPointEnclosure(
+            split[2 * x] = new FixedPointInterval(
                 sums[x].Low * sure + before.Low * tested >> TestBits,
                 (sums[x].High * sure + before.High * tested >> TestBits) + 1);
             split[2 * x + 1] = before = sums[x];
@@ -329,14 +329,14 @@ public sealed class DiscreteGaussian
     /// <summary>P[X &lt;= x] for x = 0, 1, ..., where P[X = x] is proportional to exp(-x^2/(2 variance)) for x of at
     /// least 0.
     /// </summary>
-    private static FixedPointEnclosure[] HalfNormal(Rational variance, int bits)
+    private static FixedPointInterval[] HalfNormal(Rational variance, int bits)
     {
         // The extra bits cover a few thousand roundings. The ratio of neighbours is exp(-(2x + 1)/(2 variance)).
         var precision = bits + 32;
         var one = BigInteger.One << precision;
-        var ratio = FixedPointEnclosure.ExpMinus(new Rational(variance.Denominator, 2 * variance.Numerator), precision);
+        var ratio = FixedPointInterval.ExpMinus(new Rational(variance.Denominator, 2 * variance.Numerator), precision);
         var step = ratio.Times(ratio, precision);
-        var weights = new List<FixedPointEnclosure> { new(one, one) };
+        var weights = new List<FixedPointInterval> { new(one, one) };
         while (weights[^1].High > BigInteger.One << 20)
         {
             weights.Add(weights[^1].Times(ratio, precision));
@@ -349,14 +349,14 @@ public sealed class DiscreteGaussian
 
     /// <summary>The cumulative sums divided by the total. The total includes an omitted part between 0 and
     /// <paramref name="rest"/>.</summary>
-    internal static FixedPointEnclosure[] Normalised(List<FixedPointEnclosure> weights, int bits, BigInteger rest)
+    internal static FixedPointInterval[] Normalised(List<FixedPointInterval> weights, int bits, BigInteger rest)
     {
-        var sums = new FixedPointEnclosure[weights.Count];
-        var sum = new FixedPointEnclosure(0, 0);
+        var sums = new FixedPointInterval[weights.Count];
+        var sum = new FixedPointInterval(0, 0);
         for (var i = 0; i < sums.Length; i++)
             sums[i] = sum = sum.Plus(weights[i]);
-        var total = new FixedPointEnclosure(sum.Low, sum.High + rest);
+        var total = new FixedPointInterval(sum.Low, sum.High + rest);
         return [.. sums.Select(part =>
-            new FixedPointEnclosure((part.Low << bits) / total.High, (part.High << bits) / total.Low + 1))];
+            new FixedPointInterval((part.Low << bits) / total.High, (part.High << bits) / total.Low + 1))];
     }
 }

@@ -21,7 +21,7 @@ internal sealed class DyadicTable
     private const int Columns = 256;
     private const int Height = 256;
 
-    private readonly Func<int, FixedPointEnclosure[]> _cumulative;
+    private readonly Func<int, FixedPointInterval[]> _cumulative;
     private readonly int _stride;
     private readonly int[] _counts = new int[Columns];
     private readonly byte[] _below = new byte[Columns];
@@ -31,15 +31,15 @@ internal sealed class DyadicTable
     /// <param name="cumulative">The distribution, as for <see cref="InversionTable"/>.</param>
     /// <param name="stride">The table contains only the multiples of this number, as value / stride, and at most the
     /// first 255 of them.</param>
-    public DyadicTable(Func<int, FixedPointEnclosure[]> cumulative, int stride = 1)
+    public DyadicTable(Func<int, FixedPointInterval[]> cumulative, int stride = 1)
     {
         _cumulative = cumulative;
         _stride = stride;
         var sums = cumulative(128);
         for (var value = 0; value < sums.Length && value / stride < Rest; value += stride)
         {
-            var least = sums[value].Low - (value == 0 ? 0 : sums[value - 1].High);
-            _counts[value / stride] = (int)(BigInteger.Max(least, 0) >> 128 - Bits);
+            var min = sums[value].Low - (value == 0 ? 0 : sums[value - 1].High);
+            _counts[value / stride] = (int)(BigInteger.Max(min, 0) >> 128 - Bits);
         }
         _counts[Rest] = (1 << Bits) - _counts.Sum();
         Fill();
@@ -67,7 +67,7 @@ internal sealed class DyadicTable
 
     /// <summary>Draws a value from the rest.</summary>
     /// <param name="word">Only its upper 13 bits are used.</param>
-    public int DrawRest(ulong word, RandomWords words)
+    public int DrawRest(ulong word, RandomWordBuffer words)
     {
         var guide = (int)(word >> 64 - InversionTable.GuideBits);
         var value = _rest.Guess(guide);
@@ -79,25 +79,25 @@ internal sealed class DyadicTable
     private void Fill()
     {
         var left = _counts.ToArray();
-        var lacking = new Stack<int>();
+        var missing = new Stack<int>();
         var abundant = new Stack<int>();
         for (var value = 0; value < Columns; value++)
-            (left[value] < Height ? lacking : abundant).Push(value);
-        while (lacking.TryPop(out var column))
+            (left[value] < Height ? missing : abundant).Push(value);
+        while (missing.TryPop(out var column))
         {
             var giver = abundant.Pop();
             (_below[column], _other[column]) = ((byte)left[column], (byte)giver);
             left[giver] -= Height - left[column];
-            (left[giver] < Height ? lacking : abundant).Push(giver);
+            (left[giver] < Height ? missing : abundant).Push(giver);
         }
         foreach (var column in abundant)
             _other[column] = (byte)column;
     }
 
-    private FixedPointEnclosure[] RestOf(int bits)
+    private FixedPointInterval[] RestOf(int bits)
     {
         var sums = _cumulative(bits);
-        var rest = new FixedPointEnclosure[sums.Length];
+        var rest = new FixedPointInterval[sums.Length];
         var taken = BigInteger.Zero;
         for (var value = 0; value < sums.Length; value++)
         {
@@ -105,7 +105,7 @@ internal sealed class DyadicTable
                 taken += _counts[value / _stride];
             var low = BigInteger.Max((sums[value].Low << Bits) - (taken << bits), 0);
             var high = (sums[value].High << Bits) - (taken << bits);
-            rest[value] = new FixedPointEnclosure(low / _counts[Rest], high / _counts[Rest] + 1);
+            rest[value] = new FixedPointInterval(low / _counts[Rest], high / _counts[Rest] + 1);
         }
         return rest;
     }

@@ -23,12 +23,12 @@ public static class GridSensitivity
     /// prevents: Casacuberta, Shoemate, Vadhan, Wagaman, "Widespread underestimation of sensitivity", CCS 2022.
     /// </summary>
     /// <param name="clip">Largest norm of one contribution, above 0.</param>
-    /// <param name="mostUnits">Largest number of units in a sum: a public number from 1 to 2^25.</param>
-    public static double Summed(double clip, int mostUnits)
+    /// <param name="maxUnits">Largest number of units in a sum: a public number from 1 to 2^25.</param>
+    public static double Summed(double clip, int maxUnits)
     {
-        if (!(clip > 0) || mostUnits is < 1 or > 1 << 25)
+        if (!(clip > 0) || maxUnits is < 1 or > 1 << 25)
             throw new ArgumentException("The clip must be above 0 and the number of units from 1 to 2^25.");
-        var roundings = mostUnits + 2.0;
+        var roundings = maxUnits + 2.0;
         return clip * (1 + roundings * roundings * 2.2204460492503131e-16);
     }
 

@@ -13,8 +13,8 @@ public enum PatientStatus
     Used,
 }
 
-/// <summary>A question with noise, as a function from one patient to her vector. Only <see cref="ClippedSum"/> adds
-/// these vectors, so their arithmetic needs no proof.</summary>
+/// <summary>A question with differential privacy, as a function from one patient to her vector. Only
+/// <see cref="ClippedSum"/> adds these vectors, so their arithmetic needs no proof.</summary>
 public interface IPatientVectors
 {
     /// <summary>The number of patients. Only the sampling uses it.</summary>
@@ -34,5 +34,5 @@ public interface IPatientVectors
     /// <param name="patient">From 0 to <see cref="Patients"/> - 1.</param>
     /// <param name="vector">All zeros, and as long as the question says.</param>
     /// <exception cref="IncidentException">The failure is not this patient's alone.</exception>
-    ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop);
+    ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken);
 }

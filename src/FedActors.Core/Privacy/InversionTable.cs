@@ -22,7 +22,7 @@ internal sealed class InversionTable
 
     private const int Undecided = -1;
 
-    private readonly Func<int, FixedPointEnclosure[]> _cumulative;
+    private readonly Func<int, FixedPointInterval[]> _cumulative;
     private readonly short[] _guide = new short[1 << GuideBits];
     private readonly int[] _first = new int[1 << GuideBits];
     private readonly UInt128[] _low;
@@ -31,7 +31,7 @@ internal sealed class InversionTable
     /// <param name="cumulative">For a number of bits b, returns bounds on P[X &lt;= 0], P[X &lt;= 1], ... in units of
     /// 2^-b. The list ends when the remaining probability is below 2^-b. The bounds get closer as b grows.
     /// </param>
-    public InversionTable(Func<int, FixedPointEnclosure[]> cumulative)
+    public InversionTable(Func<int, FixedPointInterval[]> cumulative)
     {
         _cumulative = cumulative;
         var thresholds = cumulative(128);
@@ -57,7 +57,7 @@ internal sealed class InversionTable
     public int Guess(int guide) => _guide[guide];
 
     /// <summary>The value whose first bits are <paramref name="guide"/>. Draws as many more words as needed.</summary>
-    public int Decide(int guide, RandomWords words)
+    public int Decide(int guide, RandomWordBuffer words)
     {
         const int Known = GuideBits + 64;
         var word = words.Next();
@@ -69,7 +69,7 @@ internal sealed class InversionTable
         return Evaluate((BigInteger)guide << 64 | word, Known, words);
     }
 
-    private int Evaluate(BigInteger uniform, int bits, RandomWords words)
+    private int Evaluate(BigInteger uniform, int bits, RandomWordBuffer words)
     {
         while (true)
         {

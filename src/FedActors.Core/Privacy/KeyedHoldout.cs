@@ -26,7 +26,7 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     public const int KeyBytes = 32;
 
     /// <summary>The share that is held out unless a job names another.</summary>
-    public const double UsualShare = 0.2;
+    public const double DefaultShare = 0.2;
 
     /// <summary>The share of patients that is held out, instead of one part. A larger share holds out the patients of
     /// a smaller one too.</summary>
@@ -56,20 +56,21 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// <summary>A number for each patient, from which <see cref="PartOf"/> gives the patient's group. It says nothing
     /// about who is held out.</summary>
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})" path="/param"/>
-    public ulong[] LotsOf(IReadOnlyList<string> patients) => Draw("group", patients);
+    public ulong[] HashPatients(IReadOnlyList<string> patients) => Draw("group", patients);
 
-    /// <inheritdoc cref="LotsOf(IReadOnlyList{string})" path="/summary"/>
+    /// <inheritdoc cref="HashPatients(IReadOnlyList{string})" path="/summary"/>
     /// <inheritdoc cref="HoldsOut(UInt128[])" path="/param"/>
-    public ulong[] LotsOf(UInt128[] rows) => Draw("group-row", rows);
+    public ulong[] HashPatients(UInt128[] rows) => Draw("group-row", rows);
 
     /// <summary>The part that a number belongs to, from 0: the whole part of number / 2^64 * parts, without
     /// rounding.</summary>
-    public static int PartOf(ulong lot, int parts) => (int)Math.BigMul(lot, (ulong)parts, out _);
+    public static int PartOf(ulong patientHash, int parts) => (int)Math.BigMul(patientHash, (ulong)parts, out _);
 
-    private static double Place(ulong lot) => Math.ScaleB(lot, -64);
+    private static double Place(ulong patientHash) => Math.ScaleB(patientHash, -64);
 
-    private bool[] HoldsOut(ulong[] lots) => Array.ConvertAll(
-        lots, lot => Share is { } share ? Place(lot) < share : PartOf(lot, parts) == heldOut);
+    private bool[] HoldsOut(ulong[] patientHashes) => Array.ConvertAll(
+        patientHashes, patientHash =>
+            Share is { } share ? Place(patientHash) < share : PartOf(patientHash, parts) == heldOut);
 
     private ulong[] Draw(string label, IReadOnlyList<string> patients) =>
         Draw(label, patients.Count, (input, i) => input.Text(patients[i]));
@@ -79,7 +80,7 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
 
     private ulong[] Draw(string label, int patients, Action<CanonicalWriter, int> write)
     {
-        var lots = new ulong[patients];
+        var patientHashes = new ulong[patients];
         // Setting up the key takes longer than a hash, so each thread does it once.
         Parallel.For(0, patients,
             () => (Code: IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), Input: new CanonicalWriter(label)),
@@ -90,7 +91,7 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
                 own.Code.AppendData(own.Input.Written);
                 own.Code.GetHashAndReset(hash);
                 own.Input.Restart();
-                lots[i] = BinaryPrimitives.ReadUInt64BigEndian(hash);
+                patientHashes[i] = BinaryPrimitives.ReadUInt64BigEndian(hash);
                 return own;
             },
             own =>
@@ -98,6 +99,6 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
                 own.Code.Dispose();
                 own.Input.Dispose();
             });
-        return lots;
+        return patientHashes;
     }
 }

@@ -25,7 +25,7 @@ public static class LedgerCodec
     private const string Title = "FedActors privacy ledger ";
 
     /// <summary>Larger than any record. A larger length means that the file is damaged.</summary>
-    private const int LongestPayload = 1 << 16;
+    private const int MaxPayloadLength = 1 << 16;
 
     private const int FrameBytes = 4 + Digest.Size;
 
@@ -81,7 +81,7 @@ public static class LedgerCodec
         if (bytes.Length < 4)
             return Reading.CutOff;
         var size = BinaryPrimitives.ReadInt32BigEndian(bytes);
-        if (size is < 0 or > LongestPayload)
+        if (size is < 0 or > MaxPayloadLength)
             return Reading.Changed;
         if (bytes.Length < size + FrameBytes)
             return Reading.CutOff;
@@ -271,15 +271,16 @@ public static class LedgerCodec
         public void Text(string text)
         {
             var bytes = Encoding.UTF8.GetBytes(text);
-            if (bytes.Length > LongestText)
-                throw new ArgumentException($"A text in a ledger can have at most {LongestText} bytes.", nameof(text));
+            if (bytes.Length > MaxTextLength)
+                throw new ArgumentException(
+                    $"A text in a ledger can have at most {MaxTextLength} bytes.", nameof(text));
             Span<byte> length = stackalloc byte[2];
             BinaryPrimitives.WriteUInt16BigEndian(length, (ushort)bytes.Length);
             stream.Write(length);
             stream.Write(bytes);
         }
 
-        private const int LongestText = 4096;
+        private const int MaxTextLength = 4096;
     }
 
     private ref struct Reader(ReadOnlySpan<byte> bytes)

@@ -10,10 +10,10 @@ namespace FedActors.Core.Privacy;
 /// </summary>
 public sealed class NoiseStream : IDisposable
 {
-    private const int Most = 32 * GaussianBlock.Size;
+    private const int Max = 32 * GaussianBlock.Size;
 
     private readonly DiscreteGaussian _gaussian;
-    private readonly CounterSource _source;
+    private readonly AesRandomSource _source;
     private readonly long[] _noise;
     private int _next;
 
@@ -21,17 +21,17 @@ public sealed class NoiseStream : IDisposable
     public NoiseStream(DiscreteGaussian gaussian, IRandomSource random, int expected)
     {
         _gaussian = gaussian;
-        _source = new CounterSource(random, 4L * expected);
-        Words = new RandomWords(_source, expected);
+        _source = new AesRandomSource(random, 4L * expected);
+        Words = new RandomWordBuffer(_source, expected);
         var whole = (expected + GaussianBlock.Size - 1) & -GaussianBlock.Size;
-        _noise = new long[Math.Clamp(whole, GaussianBlock.Size, Most)];
+        _noise = new long[Math.Clamp(whole, GaussianBlock.Size, Max)];
 
         // The first noise precedes the choice of patients. So a test can give neighbouring tables the same noise.
         _gaussian.Fill(Words, _noise);
     }
 
     /// <summary>Independent random bits.</summary>
-    internal RandomWords Words { get; }
+    internal RandomWordBuffer Words { get; }
 
     /// <summary>Draws at least one and at most <paramref name="count"/> independent numbers. They are valid until the
     /// next call.</summary>

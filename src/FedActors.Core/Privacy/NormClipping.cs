@@ -63,7 +63,7 @@ public static class NormClipping
         RequireClip(clip);
         if (contribution.IsEmpty)
             return 1;
-        var square = EightLanes.Dot(contribution, contribution);
+        var square = DeterministicSum.Dot(contribution, contribution);
         var isOrdinary = square < 1e200 && clip > 1e-100;
         return isOrdinary ? Factor(Math.Sqrt(square), clip, contribution.Length) : null;
     }
@@ -89,7 +89,7 @@ public static class NormClipping
             return true;
         }
         TensorPrimitives.Divide(contribution, unit, contribution);
-        var norm = Math.Sqrt(EightLanes.Dot(contribution, contribution));
+        var norm = Math.Sqrt(DeterministicSum.Dot(contribution, contribution));
         var factor = Factor(norm, Math.Min(clip / unit, double.MaxValue), contribution.Length);
         // The product factor * unit can overflow if the norm is far beyond the clip. So the two are applied separately.
         TensorPrimitives.Multiply(contribution, factor, contribution);

@@ -1,6 +1,6 @@
 namespace FedActors.Core.Privacy;
 
-/// <summary>The patients that a sum with noise reads. Within a job, each patient is in exactly one set. So a sum over
+/// <summary>The patients that a noisy sum reads. Within a job, each patient is in exactly one set. So a sum over
 /// one set costs the other one nothing (parallel composition). See PrivacyLedger.md.</summary>
 [Flags]
 public enum PatientSets
@@ -16,10 +16,10 @@ public enum PatientSets
 }
 
 /// <summary>The parts of a job's budget that each set of patients has spent.</summary>
-public readonly record struct PartsBySet(long Training, long HeldOut)
+public readonly record struct BudgetBySet(long Training, long HeldOut)
 {
     /// <summary>The total of the dearest of these sets.</summary>
-    public long CountMost(PatientSets sets) => sets switch
+    public long CountMax(PatientSets sets) => sets switch
     {
         PatientSets.Training => Training,
         PatientSets.HeldOut => HeldOut,
@@ -27,10 +27,10 @@ public readonly record struct PartsBySet(long Training, long HeldOut)
     };
 
     /// <summary>The totals after a sum that reads these sets.</summary>
-    public PartsBySet Add(PatientSets sets, long parts) => sets switch
+    public BudgetBySet Add(PatientSets sets, long parts) => sets switch
     {
         PatientSets.Training => this with { Training = Training + parts },
         PatientSets.HeldOut => this with { HeldOut = HeldOut + parts },
-        _ => new PartsBySet(Training + parts, HeldOut + parts),
+        _ => new BudgetBySet(Training + parts, HeldOut + parts),
     };
 }

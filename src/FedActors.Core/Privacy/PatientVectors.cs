@@ -11,7 +11,7 @@ public sealed class PatientVectors(int count, PatientWriter write) : IPatientVec
     public int Patients => count;
 
     /// <inheritdoc/>
-    public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop)
+    public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken)
     {
         write(patient, vector.Span);
         return ValueTask.CompletedTask;

@@ -44,11 +44,11 @@ public sealed class PoissonSampling
     /// <exception cref="ArgumentException">There is not enough space for all units.</exception>
     public int Draw(IRandomSource random, int units, Span<int> drawn)
     {
-        using var words = new RandomWords(random, units / 64L);
+        using var words = new RandomWordBuffer(random, units / 64L);
         return Draw(words, units, drawn);
     }
 
-    internal int Draw(RandomWords words, int units, Span<int> drawn)
+    internal int Draw(RandomWordBuffer words, int units, Span<int> drawn)
     {
         if (units < 0 || drawn.Length < units)
             throw new ArgumentException(
@@ -84,21 +84,21 @@ public sealed class PoissonSampling
     }
 
     /// <summary>P[gap &lt;= g] for g = 0, 1, ... The last value stands for all longer gaps.</summary>
-    private static FixedPointEnclosure[] Gaps(ulong threshold, int bits)
+    private static FixedPointInterval[] Gaps(ulong threshold, int bits)
     {
         var one = BigInteger.One << bits;
-        var gaps = new FixedPointEnclosure[Stretch + 1];
+        var gaps = new FixedPointInterval[Stretch + 1];
         // The extra bits cover the roundings. A factor is exact in 64 bits.
         var precision = bits + 96;
         var factor = (BigInteger.One << precision) - ((BigInteger)threshold << precision - 64);
-        var passed = new FixedPointEnclosure(factor, factor);
+        var passed = new FixedPointInterval(factor, factor);
         for (var gap = 0; gap < Stretch; gap++)
         {
-            gaps[gap] = new FixedPointEnclosure(
+            gaps[gap] = new FixedPointInterval(
                 one - (passed.High >> precision - bits) - 1, one - (passed.Low >> precision - bits));
-            passed = passed.Times(new FixedPointEnclosure(factor, factor), precision);
+            passed = passed.Times(new FixedPointInterval(factor, factor), precision);
         }
-        gaps[Stretch] = new FixedPointEnclosure(one, one);
+        gaps[Stretch] = new FixedPointInterval(one, one);
         return gaps;
     }
 }

@@ -26,7 +26,7 @@ public readonly record struct CompositionRule(int? RenyiOrder, double Delta)
     /// of zero-concentrated composition.</summary>
     public static CompositionRule For(PrivacyBudget limit)
     {
-        var best = RdpAccountant.IntegerOrders.MaxBy(order => RdpAccountant.MeasureRoom(order, limit) / order);
+        var best = RdpAccountant.IntegerOrders.MaxBy(order => RdpAccountant.MeasureCapacity(order, limit) / order);
         return new CompositionRule((int)best, limit.Delta);
     }
 
@@ -80,11 +80,11 @@ public sealed class PrivacyFilter
     public PrivacyFilter Add(PrivacyBudget loss) => new(_rule, _divergences, _pairs.Add(loss));
 
     // A reconciliation charges the difference between two ledgers. This difference must cover the jobs between them.
-    private Pair ComputeTotal(double mostDelta)
+    private Pair ComputeTotal(double maxDelta)
     {
         if (_divergences is not { IsEmpty: false } jobs)
             return _pairs;
-        var delta = _rule.ChooseDelta(mostDelta);
+        var delta = _rule.ChooseDelta(maxDelta);
         return _pairs.Add(new PrivacyBudget(jobs.Additive(delta), delta));
     }
 

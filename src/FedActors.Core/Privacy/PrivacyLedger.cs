@@ -22,11 +22,11 @@ namespace FedActors.Core.Privacy;
 /// <param name="Round">The last charged round, or 0 before the first charge.</param>
 /// <param name="Attempt">The last charged attempt, or 0 before the first charge.</param>
 public sealed record LedgerGrant(
-    long Sequence, DateTimeOffset At, string Job, Digest PlanHash, PrivacyTerms Terms, PartsBySet Spent, int Round,
+    long Sequence, DateTimeOffset At, string Job, Digest PlanHash, PrivacyTerms Terms, BudgetBySet Spent, int Round,
     int Attempt, bool IsClosed)
 {
     /// <summary>The largest number of releases charged to any set of patients.</summary>
-    public long Charged => Spent.CountMost(PatientSets.All);
+    public long Charged => Spent.CountMax(PatientSets.All);
 
     /// <summary>The releases that every patient has left.</summary>
     public long Left => CountLeft(PatientSets.All);
@@ -37,7 +37,7 @@ public sealed record LedgerGrant(
     public bool Counts => Charged > 0 || !IsClosed;
 
     /// <summary>The releases that can still be charged to each of these sets.</summary>
-    public long CountLeft(PatientSets sets) => IsClosed ? 0 : Terms.Releases - Spent.CountMost(sets);
+    public long CountLeft(PatientSets sets) => IsClosed ? 0 : Terms.Releases - Spent.CountMax(sets);
 }
 
 /// <summary>A request of a hospital to answer one round.</summary>
@@ -84,7 +84,7 @@ public interface IStoredLedger : IDisposable
 
     /// <summary>Compares the ledger with a head that a witness remembers. After a refusal, do not charge.</summary>
     /// <param name="own">The hospital's own public key.</param>
-    LedgerDecision Witness(SignedLedgerHead held, SitePublicKey own, DateTimeOffset now);
+    LedgerDecision Witness(SignedLedgerHead held, SigningPublicKey own, DateTimeOffset now);
 }
 
 /// <summary>
@@ -96,7 +96,7 @@ public interface IStoredLedger : IDisposable
 public sealed class PrivacyLedger
 {
     /// <summary>The most characters in the name of a scope.</summary>
-    public const int LongestScope = SignedLedgerHead.LongestScope;
+    public const int MaxScopeLength = SignedLedgerHead.MaxScopeLength;
 
     private PrivacyLedger(LedgerRecord first, LedgerEvent.Opened opened)
     {
@@ -182,8 +182,8 @@ public sealed class PrivacyLedger
     /// <exception cref="ArgumentOutOfRangeException">The rule's order is below 2 or above 4096.</exception>
     public static LedgerRecord Open(string scope, CompositionRule rule, PrivacyBudget limit, DateTimeOffset now)
     {
-        if (string.IsNullOrWhiteSpace(scope) || scope.Length > LongestScope)
-            throw new ArgumentException($"A scope must have 1 to {LongestScope} characters.", nameof(scope));
+        if (string.IsNullOrWhiteSpace(scope) || scope.Length > MaxScopeLength)
+            throw new ArgumentException($"A scope must have 1 to {MaxScopeLength} characters.", nameof(scope));
         PrivacyFilter.Start(rule);
         return LedgerCodec.Seal(0, default, new LedgerEvent.Opened(now, scope, rule, limit));
     }

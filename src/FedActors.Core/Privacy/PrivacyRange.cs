@@ -9,52 +9,52 @@ namespace FedActors.Core.Privacy;
 public static class PrivacyRange
 {
     /// <summary>Smallest sampling rate. The square of a smaller one would be lost in rounding errors.</summary>
-    public const double LeastSamplingRate = 1e-12;
+    public const double MinSamplingRate = 1e-12;
 
     /// <summary>
     /// Smallest noise multiplier. Less noise gives no useful guarantee (epsilon is above 5,000 after one full release).
     /// </summary>
-    public const double LeastNoiseMultiplier = 0.01;
+    public const double MinNoiseMultiplier = 0.01;
 
     /// <summary>Largest noise multiplier. With more noise, the loss of one step would be lost in rounding
     /// errors.</summary>
-    public const double LargestNoiseMultiplier = 1e9;
+    public const double MaxNoiseMultiplier = 1e9;
 
     /// <summary>Largest number of steps.</summary>
-    public const long MostSteps = 1_000_000_000_000;
+    public const long MaxSteps = 1_000_000_000_000;
 
     /// <summary>Smallest delta. Doubles cannot distinguish a smaller one from 0.</summary>
-    public const double LeastDelta = 1e-200;
+    public const double MinDelta = 1e-200;
 
     /// <summary>Largest epsilon for a target. A larger one gives no useful guarantee.</summary>
-    public const double LargestEpsilon = 1e6;
+    public const double MaxEpsilon = 1e6;
 
     /// <summary>The error for <paramref name="epsilon"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> Epsilon(double epsilon) => Check(
-        epsilon is > 0 and <= LargestEpsilon, PrivacyFaults.EpsilonOutOfRange, "epsilon", epsilon,
-        $"Choose an epsilon above 0 and at most {Text(LargestEpsilon)}. 1 to 4 gives useful protection.");
+        epsilon is > 0 and <= MaxEpsilon, PrivacyFaults.EpsilonOutOfRange, "epsilon", epsilon,
+        $"Choose an epsilon above 0 and at most {Text(MaxEpsilon)}. 1 to 4 gives useful protection.");
 
     /// <summary>The error for <paramref name="delta"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> Delta(double delta) => Check(
-        delta is >= LeastDelta and < 1, PrivacyFaults.DeltaOutOfRange, "delta", delta,
+        delta is >= MinDelta and < 1, PrivacyFaults.DeltaOutOfRange, "delta", delta,
         "Choose a delta above 0 and below 1, well below 1 divided by the number of patients, for example 1e-6.");
 
     /// <summary>The error for <paramref name="rate"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> SamplingRate(double rate) => Check(
-        rate is >= LeastSamplingRate and <= 1, PrivacyFaults.SamplingRateOutOfRange, "sampling-rate", rate,
-        $"Give the share of the patients that each step uses, from {Text(LeastSamplingRate)} to 1.");
+        rate is >= MinSamplingRate and <= 1, PrivacyFaults.SamplingRateOutOfRange, "sampling-rate", rate,
+        $"Give the share of the patients that each step uses, from {Text(MinSamplingRate)} to 1.");
 
     /// <summary>The error for <paramref name="noise"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> NoiseMultiplier(double noise) => Check(
-        noise is >= LeastNoiseMultiplier and <= LargestNoiseMultiplier, PrivacyFaults.NoiseMultiplierOutOfRange,
+        noise is >= MinNoiseMultiplier and <= MaxNoiseMultiplier, PrivacyFaults.NoiseMultiplierOutOfRange,
         "noise-multiplier", noise,
-        $"Give the standard deviation of the noise divided by the clipping norm, from {Text(LeastNoiseMultiplier)} "
-            + $"to {Text(LargestNoiseMultiplier)}.");
+        $"Give the standard deviation of the noise divided by the clipping norm, from {Text(MinNoiseMultiplier)} "
+            + $"to {Text(MaxNoiseMultiplier)}.");
 
     /// <summary>The error for <paramref name="steps"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> Steps(double steps) => Check(
-        steps is >= 1 and <= MostSteps && steps == Math.Floor(steps), PrivacyFaults.StepsOutOfRange, "steps", steps,
-        $"Give a whole number of steps from 1 to {Text(MostSteps)}.");
+        steps is >= 1 and <= MaxSteps && steps == Math.Floor(steps), PrivacyFaults.StepsOutOfRange, "steps", steps,
+        $"Give a whole number of steps from 1 to {Text(MaxSteps)}.");
 
     /// <summary>The error for <paramref name="clip"/>, the largest norm of one patient's gradient, or
     /// nothing.</summary>

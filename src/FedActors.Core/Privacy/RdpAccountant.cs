@@ -69,7 +69,7 @@ public sealed class RdpAccountant
     /// <exception cref="FaultException">The event is outside <see cref="PrivacyRange"/>.</exception>
     public RdpAccountant Compose(DpEvent @event)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         PrivacyRange.Require(@event.Faults());
         var divergence = RenyiDivergence.OfOneStep(@event, Orders.AsSpan());
         for (var i = 0; i < divergence.Length; i++)
@@ -130,7 +130,7 @@ public sealed class RdpAccountant
 
     /// <summary>The largest divergence at <paramref name="order"/> that stays within a limit. It can be below 0.
     /// </summary>
-    internal static double MeasureRoom(double order, PrivacyBudget limit) =>
+    internal static double MeasureCapacity(double order, PrivacyBudget limit) =>
         limit.Epsilon - Converted(order, divergence: 0, limit.Delta);
 
     private static double Converted(double order, double divergence, double delta)

@@ -78,7 +78,7 @@ internal static class RenyiDivergence
             divergence[i] = rate == 1
                 ? plain
                 : Math.Min(plain,
-                    BinomialExcess.LogMoment(rate, order, k => LogExcess(k, (k - 1) * unsampled(k))) / (order - 1));
+                    BinomialMoment.LogMoment(rate, order, k => LogExcess(k, (k - 1) * unsampled(k))) / (order - 1));
         }
     }
 

@@ -46,7 +46,7 @@ internal sealed class SampledGaussianMoments
     }
 
     private double Binomial(int s) =>
-        BinomialExcess.LogMoment(_rate, s, k => LogExpm1(k * (k - 1.0) / (2 * _sigma * _sigma)));
+        BinomialMoment.LogMoment(_rate, s, k => LogExpm1(k * (k - 1.0) / (2 * _sigma * _sigma)));
 
     private double Quadrature(double s)
     {

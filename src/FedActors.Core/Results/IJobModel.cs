@@ -6,7 +6,7 @@ namespace FedActors.Core.Results;
 
 /// <summary>What the federation must know of a job's weights to store them, to hand them to a later job, and to let
 /// hospitals recognise them. Only the analysis knows what they mean.</summary>
-public interface IJobModel : IHeir
+public interface IJobModel : IWarmStart
 {
     /// <summary>Whether no sum has to decide the model's inputs first.</summary>
     bool IsDecided { get; }

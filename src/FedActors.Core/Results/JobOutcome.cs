@@ -40,27 +40,28 @@ public sealed record JobOutcome(byte[]? Result, Fault? Fault, Digest Model, Immu
     }
 }
 
-/// <summary>The text of a <see cref="Letter"/>.</summary>
-/// <param name="Rounds">The rounds since the last letter, without their hospitals.</param>
+/// <summary>The text of a <see cref="EncryptedProgress"/>.</summary>
+/// <param name="Rounds">The rounds since the last progress report, without their hospitals.</param>
 /// <param name="Refusal">The reason of a refusal that follows from a sum; else null.</param>
-public sealed record JobNews(ImmutableArray<RoundRecord> Rounds, Fault? Refusal = null)
+public sealed record JobProgressReport(ImmutableArray<RoundRecord> Rounds, Fault? Refusal = null)
 {
-    /// <summary>The most rounds in one letter.</summary>
-    public const int MostRounds = 128;
+    /// <summary>The most rounds in one progress report.</summary>
+    public const int MaxRounds = 128;
 
     private const int BytesPerRound = 1 << 10;
     private const int OtherBytes = 1 << 12;
 
     /// <summary>The news of these rounds. A record that is too long for its fixed room loses its details.</summary>
-    public static JobNews Of(IEnumerable<RoundRecord> rounds) => new([.. rounds.Take(MostRounds).Select(Shorten)]);
+    public static JobProgressReport Of(IEnumerable<RoundRecord> rounds) =>
+        new([.. rounds.Take(MaxRounds).Select(Shorten)]);
 
     /// <summary>Reads <see cref="ToBytes"/>; null if the bytes are not news.</summary>
-    public static JobNews? Parse(ReadOnlySpan<byte> bytes) => OutcomeJson.Read<JobNews>(bytes);
+    public static JobProgressReport? Parse(ReadOnlySpan<byte> bytes) => OutcomeJson.Read<JobProgressReport>(bytes);
 
     public byte[] ToBytes() => OutcomeJson.Write(this);
 
     /// <summary>The length that the hub sees. It depends only on the number of rounds.</summary>
-    public int MeasureRoom() => Rounds.IsEmpty ? OtherBytes : (Rounds.Length + 1) * BytesPerRound;
+    public int MeasureCapacity() => Rounds.IsEmpty ? OtherBytes : (Rounds.Length + 1) * BytesPerRound;
 
     private static RoundRecord Shorten(RoundRecord round)
     {

@@ -119,8 +119,8 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>The content of <c>result.json</c>. Hospitals sign these bytes.</summary>
     public byte[] ToBytes() => [.. JsonSerializer.SerializeToUtf8Bytes(this, ResultJson.Indented), (byte)'\n'];
 
-    /// <summary>The hospitals whose patients are in the result. With noise, only those that took part are known.
-    /// </summary>
+    /// <summary>The hospitals whose patients are in the result. With differential privacy, only those that took part
+    /// are known.</summary>
     public int CountHospitals() => Patients?.Hospitals ?? Hospitals.Length;
 
     /// <summary>The result with one more warning.</summary>

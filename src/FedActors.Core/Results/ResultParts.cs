@@ -103,7 +103,7 @@ public sealed record StepHospitals(string Name, int Rounds, ImmutableArray<strin
 public sealed record SecureAggregationSummary(
     bool Enabled, int Threshold, int RingBits, int ToleratedDropouts, int ToleratedColluders);
 
-/// <summary>The guarantee of a whole job. Without noise, it has only its mode.</summary>
+/// <summary>The guarantee of a whole job. Without differential privacy, it has only its mode.</summary>
 public sealed record ResultPrivacy(string Mode)
 {
     public double? Epsilon { get; init; }

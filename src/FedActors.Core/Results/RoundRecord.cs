@@ -32,13 +32,14 @@ public sealed record RoundRecord(
     public ImmutableArray<RoundFigure> Figures { get; init; } = [];
 
     /// <summary>How many survivors had an update beyond the range. Such an update is shortened as a whole. Not
-    /// counted with noise.</summary>
+    /// counted with differential privacy.</summary>
     public int Shortened { get; init; }
 
     /// <summary>The names of tensors that exceeded their range at a survivor. Empty with noise.</summary>
     public ImmutableArray<string> TensorsBeyond { get; init; } = [];
 
-    /// <summary>How many survivors failed to train: weights or loss were not finite. Not counted with noise.</summary>
+    /// <summary>How many survivors failed to train: weights or loss were not finite. Not counted with differential
+    /// privacy.</summary>
     public int Failed { get; init; }
 
     /// <summary>Payload bytes from the hospitals.</summary>

@@ -53,8 +53,8 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         if (new DataDictionary(context.Dictionary).FindFaults().FirstOrDefault() is { } wrong)
             throw new FaultException(wrong with
             {
-                What = PeerText.Safe(wrong.What),
-                Where = PeerText.Safe($"job.dictionary.{wrong.Where}".TrimEnd('.')),
+                What = UntrustedText.Safe(wrong.What),
+                Where = UntrustedText.Safe($"job.dictionary.{wrong.Where}".TrimEnd('.')),
             });
         // The approval page would show these numbers to an officer.
         if (context.Privacy is { Mode: PrivacyMode.Off } and ({ Epsilon: not null } or { NoiseMultiplier: not null }))
@@ -106,7 +106,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     public override string ToString() => $"job {Name}";
 
     private static FaultException Refuse(string key, string what, string fix) =>
-        new(new Fault(InputFaults.ValueOutOfRange, PeerText.Safe(what), key, fix));
+        new(new Fault(InputFaults.ValueOutOfRange, UntrustedText.Safe(what), key, fix));
 
     private bool AsksForStart()
     {

@@ -34,13 +34,13 @@ public sealed record JobSettings
     [Setting("Selects the patients of a population that the study or the job defines: populations { treated { where = "
         + "\"arm != 'none'\", label = \"Treated patients\" } }. A filter in where applies too.", Example = "treated")]
     [Caption(CaptionAttribute.Elsewhere)]
-    public Definition? Population { get; init; }
+    public NamedExpression? Population { get; init; }
 
     [Setting("Terms of a formula with a name. Each serves wherever a column does, and can use those before it. A "
         + "number can also have a unit and a step. The job can use the variables of its study without repeating them.",
         Example = "{ old { is = \"age >= 80\", label = \"80 years or older\" } }")]
     [Caption(CaptionAttribute.Elsewhere)]
-    public ImmutableArray<Definition> Variables { get; init; } = [];
+    public ImmutableArray<NamedExpression> Variables { get; init; } = [];
 
     [Setting("Training patients at all hospitals together; in a job without noise, their records. The hospitals agree "
         + "to share this number. It scales the l2 penalty of a local step. 0: not given; a secure sum counts them. "
@@ -50,9 +50,9 @@ public sealed record JobSettings
 
     [Setting("A result rounds its counts to multiples of this number, and gives no estimate for a smaller group. "
         + "1 gives exact counts. A job gets the number from its study. Only a job without a study needs this key.",
-        Minimum = 1, Maximum = StudyRules.LargestMinimumCount)]
+        Minimum = 1, Maximum = StudyRules.MaxMinimumCount)]
     [Caption(CaptionAttribute.Elsewhere)]
-    public int MinimumCount { get; init; } = StudyPlan.UsualMinimumCount;
+    public int MinimumCount { get; init; } = StudyPlan.DefaultMinimumCount;
 
     /// <summary>The entries of the job's <see cref="DataDictionary"/>.</summary>
     [Caption(CaptionAttribute.Elsewhere)]

@@ -36,7 +36,7 @@ public static class SettingsJson
         try
         {
             using var document = JsonDocument.Parse(text);
-            ReadingBudget.ReserveLists(document.RootElement);
+            ParsingBudget.ReserveLists(document.RootElement);
             CheckKeys(document.RootElement, typeof(T), "job");
             var settings = document.Deserialize<T>(Options)!;
             if (SettingRanges.FindExcess(settings) is { } key)
@@ -114,6 +114,6 @@ public static class SettingsJson
     }
 
     private static FaultException Refuse(FaultNumber number, string what, string place) => new(new Fault(
-        number, PeerText.Safe(what), PeerText.Safe(place),
+        number, UntrustedText.Safe(what), UntrustedText.Safe(place),
         "Submit the job with the version of FedActors that this node has, or update the node."));
 }

@@ -48,8 +48,8 @@ public abstract class AnalysisKind
     /// <param name="isGiven">Whether the file gives a key below <c>job</c>.</param>
     public abstract JobContext AddDefaults(JobContext job, Func<string, bool> isGiven);
 
-    /// <summary>The settings that this job never reads, beside <see cref="IdleSetting.ListForPrivacy"/>.</summary>
-    public abstract IEnumerable<IdleSetting> ListIdleSettings(JobContext job);
+    /// <summary>The settings that this job never reads, beside <see cref="UnusedSetting.ListForPrivacy"/>.</summary>
+    public abstract IEnumerable<UnusedSetting> ListIdleSettings(JobContext job);
 
     /// <summary>Checks a job whose columns are not known yet. The result has the job's model and its noise, and must
     /// not run. Null if the analysis can say nothing without the columns.</summary>
@@ -67,7 +67,7 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
 {
     public sealed override Type SettingsType => typeof(TSettings);
 
-    /// <summary>Whether a proof covers the sums of this analysis with noise.</summary>
+    /// <summary>Whether a proof covers the sums of this analysis with differential privacy.</summary>
     protected virtual bool AllowsNoise => false;
 
     /// <summary>The job's own settings, within their ranges.</summary>
@@ -85,7 +85,7 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
         return AddDefaults(ReadSettings(job), named, isGiven);
     }
 
-    public sealed override IEnumerable<IdleSetting> ListIdleSettings(JobContext job) =>
+    public sealed override IEnumerable<UnusedSetting> ListIdleSettings(JobContext job) =>
         ListIdleSettings(ReadSettings(job), job);
 
     public sealed override IAnalysis Create(JobContext job)
@@ -112,8 +112,8 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
     }
 
     /// <inheritdoc cref="AnalysisKind.ListIdleSettings"/>
-    protected virtual IEnumerable<IdleSetting> ListIdleSettings(TSettings settings, JobContext job) =>
-        IdleSetting.ListWithoutTraining(job);
+    protected virtual IEnumerable<UnusedSetting> ListIdleSettings(TSettings settings, JobContext job) =>
+        UnusedSetting.ListWithoutTraining(job);
 
     /// <summary>Builds the analysis. It gives the same answer on every node.</summary>
     /// <exception cref="FaultException">The settings do not fit together, or do not fit the dictionary.</exception>

@@ -17,10 +17,10 @@ namespace FedActors.Core.Steps;
 /// </summary>
 public sealed class AnalysisRun
 {
-    private const int MostFaults = 5;
+    private const int MaxFaults = 5;
 
     private readonly IAnalysis _analysis;
-    private readonly Lazy<VectorLengths> _longest;
+    private readonly Lazy<MaxVectorLengths> _longest;
 
     private AnalysisRun(CompiledJob compiled, JobContext job, AnalysisFactory analyses)
     {
@@ -41,19 +41,19 @@ public sealed class AnalysisRun
     public Digest Hash => Compiled.Hash;
 
     /// <inheritdoc cref="IAnalysis.Limits"/>
-    public Disclosure Limits { get; }
+    public AnalysisLimits Limits { get; }
 
-    /// <inheritdoc cref="IAnalysis.Longest"/>
-    public VectorLengths Longest => _longest.Value;
+    /// <inheritdoc cref="IAnalysis.MaxVectorLengths"/>
+    public MaxVectorLengths MaxVectorLengths => _longest.Value;
 
-    /// <summary>Null for a job without noise.</summary>
+    /// <summary>Null for a job without differential privacy.</summary>
     public NoiseBudget? Budget => Limits.MainNoise?.Budget;
 
     /// <inheritdoc cref="IAnalysis.Model"/>
     public IJobModel? Model { get; }
 
-    /// <inheritdoc cref="IAnalysis.Heir"/>
-    public IHeir? Heir => _analysis.Heir;
+    /// <inheritdoc cref="IAnalysis.WarmStart"/>
+    public IWarmStart? WarmStart => _analysis.WarmStart;
 
     /// <summary>The hospitals that a round needs, before a step or an exact analysis asks for more.</summary>
     public Quorum Quorum => new(Job.Participation, Job.Privacy.IsDistributed ? Job.Privacy.DescribeSharing() : null);
@@ -77,7 +77,7 @@ public sealed class AnalysisRun
     /// because a hostile job has thousands.</summary>
     /// <param name="file">Named in the faults.</param>
     public ImmutableArray<Fault> FindFaults(ImmutableArray<HospitalId> hospitals, string file) =>
-        [.. ListFaults(hospitals).Take(MostFaults).Select(fault => fault with { Where = $"{file}: {fault.Where}" })];
+        [.. ListFaults(hospitals).Take(MaxFaults).Select(fault => fault with { Where = $"{file}: {fault.Where}" })];
 
     /// <summary>FA-8133 if the job names another revision of its analysis than this program computes; else null. Such a
     /// job stays readable, because a study must still count what it has cost.</summary>
@@ -96,10 +96,10 @@ public sealed class AnalysisRun
     }
 
     /// <inheritdoc cref="IAnalysis.MeasureNeed"/>
-    public PatientNeed? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
+    public RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
         _analysis.MeasureNeed(hospitals, data);
 
-    /// <summary>The most that the job's noise lets it reveal; default for a job without noise.</summary>
+    /// <summary>The most that the job's noise lets it reveal; default for a job without differential privacy.</summary>
     public PrivacyBudget Price()
     {
         if (Budget is not { } budget)
@@ -107,7 +107,8 @@ public sealed class AnalysisRun
         return Job.Privacy.Epsilon is { } limit ? new PrivacyBudget(limit, Job.Privacy.Delta) : budget.Terms.Cost;
     }
 
-    /// <summary>Whether every sum of the job must hold all hospitals of its study. Without noise, that is the default.
+    /// <summary>Whether every sum of the job must hold all hospitals of its study. Without differential privacy, that
+    /// is the default.
     /// Only training by gradient steps allows dropouts unasked: it runs for hours, and needs the same trust anyway.
     /// </summary>
     /// <param name="hospitals">Those of the study, sorted.</param>
@@ -122,20 +123,20 @@ public sealed class AnalysisRun
 
     /// <summary>The state of round 1.</summary>
     /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
-    public State Start(GlobalModel weights) => _analysis.Start(State.Empty with { Weights = weights });
+    public AnalysisState Start(GlobalModel weights) => _analysis.Start(AnalysisState.Empty with { Weights = weights });
 
     /// <summary>The next step; null if the job is finished.</summary>
     /// <exception cref="FaultException">The step is beyond the limits of the analysis, or lacks the job's noise.
     /// </exception>
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
         if (_analysis.NextStep(state) is not { } step)
             return null;
-        if (state.Sums >= Limits.MostRounds)
-            throw Mismatch($"This is round {state.Sums + 1}, but the job has at most {Limits.MostRounds}.");
+        if (state.Sums >= Limits.MaxRounds)
+            throw Mismatch($"This is round {state.Sums + 1}, but the job has at most {Limits.MaxRounds}.");
         if (!HasPlannedNoise(state, step))
             throw Mismatch($"The step '{step.Name}' does not have the noise that its job has planned.");
-        if (step.Length > Longest.MeasureRoom(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
+        if (step.Length > MaxVectorLengths.MeasureCapacity(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
             throw RefuseLength(step);
         return step;
     }
@@ -145,14 +146,14 @@ public sealed class AnalysisRun
 
     /// <summary>The round in which these hospitals answer the next step.</summary>
     /// <exception cref="FaultException">The job is finished, or an exact job began with other hospitals.</exception>
-    public RoundTask PlanRound(State state, ImmutableArray<HospitalId> participants)
+    public RoundTask PlanRound(AnalysisState state, ImmutableArray<HospitalId> participants)
     {
         var step = NextStep(state) ?? throw Mismatch($"This is round {state.Sums + 1}, but the job ends before it.");
         return PlanRound(state, step, participants);
     }
 
-    /// <inheritdoc cref="PlanRound(State, ImmutableArray{HospitalId})"/>
-    internal RoundTask PlanRound(State state, Step step, ImmutableArray<HospitalId> participants)
+    /// <inheritdoc cref="PlanRound(AnalysisState, ImmutableArray{HospitalId})"/>
+    internal RoundTask PlanRound(AnalysisState state, Step step, ImmutableArray<HospitalId> participants)
     {
         var quorum = ChooseQuorum(step);
         if (!Limits.IsExact)
@@ -166,7 +167,7 @@ public sealed class AnalysisRun
 
     /// <summary>The state after a round.</summary>
     /// <exception cref="FaultException">The sum ends the job.</exception>
-    public State Update(RoundTask round, DecodedSum sum)
+    public AnalysisState Update(RoundTask round, DecodedSum sum)
     {
         var state = round.State with { Loss = double.NaN, Figures = [] };
         if (Limits.IsExact && state.Sums == 0)
@@ -174,12 +175,12 @@ public sealed class AnalysisRun
         var noise = round.Step.Noise;
         if (noise is not null)
         {
-            state = SpentParts.Add(state, round.Step.Sets, noise.Parts);
+            state = SpentBudget.Add(state, round.Step.Sets, noise.Parts);
             state = DroppedPatients.Add(state, round, sum);
         }
 
-        var deviation = noise?.ComputeDeviation(round.Code.Parties, sum.Parties) ?? 0;
-        var open = new OpenSum(sum) { Noise = deviation };
+        var deviation = noise?.ComputeDeviation(round.Encoding.Parties, sum.Parties) ?? 0;
+        var open = new DecryptedSum(sum) { Noise = deviation };
         if (round.Step is SumStep step)
             open = open with { Totals = step.ReadTotals(sum) };
         return _analysis.Update(state, open) with { Sums = state.Sums + 1 };
@@ -188,7 +189,7 @@ public sealed class AnalysisRun
     /// <summary>What the finished job publishes.</summary>
     /// <param name="rounds">All committed rounds.</param>
     /// <param name="members">The hospitals of the job's study.</param>
-    public JobResult Finish(State state, IReadOnlyList<RoundRecord> rounds, ImmutableArray<HospitalId> members)
+    public JobResult Finish(AnalysisState state, IReadOnlyList<RoundRecord> rounds, ImmutableArray<HospitalId> members)
     {
         var quorum = state.Find<FixedHospitals>() is { } all ? Quorum.NeedingAll(all.ToIds()) : Quorum;
         var summary = new RoundSummary(this, quorum, rounds);
@@ -198,15 +199,15 @@ public sealed class AnalysisRun
     }
 
     // The inputs of an earlier model follow from that job's sums. So only the job as it is signed counts.
-    private VectorLengths FindLongest(AnalysisFactory analyses)
+    private MaxVectorLengths FindLongest(AnalysisFactory analyses)
     {
         if (Job.Start.Inherited.Length == 0)
-            return _analysis.Longest;
-        return Open(Compiled with { Start = JobStart.None }, analyses).Longest;
+            return _analysis.MaxVectorLengths;
+        return Open(Compiled with { Start = JobStart.None }, analyses).MaxVectorLengths;
     }
 
     private JobOutline DrawOutline() =>
-        new(PeerText.Safe(Limits.Method ?? Job.Settings.Analysis), EnumText.Of(Job.Privacy.Mode))
+        new(UntrustedText.Safe(Limits.Method ?? Job.Settings.Analysis), EnumText.Of(Job.Privacy.Mode))
         {
             Guarantee = Job.HasNoise ? $"{Price()}" : "",
             SharedNoise = Quorum.Noise,
@@ -229,11 +230,11 @@ public sealed class AnalysisRun
         "job.privacy", "The analysis has a fault. Its Limits.Noise must list its noise, all of one budget."));
 
     // Officers approve the budget. A step may take its length and its parts from earlier sums, but nothing else.
-    private bool HasPlannedNoise(State state, Step step)
+    private bool HasPlannedNoise(AnalysisState state, Step step)
     {
         if (step.Noise is not { } noise)
             return !Job.HasNoise;
-        return IsOfBudget(noise) && SpentParts.Read(state, step.Sets) + noise.Parts <= noise.Budget.Parts;
+        return IsOfBudget(noise) && SpentBudget.Read(state, step.Sets) + noise.Parts <= noise.Budget.Parts;
     }
 
     private bool IsOfBudget(StepNoise noise) => noise.Budget == Budget && noise.IsCovered();
@@ -242,7 +243,7 @@ public sealed class AnalysisRun
 
     private void CheckStart()
     {
-        if (Job.Terms.StartFrom is not null && Heir is null || Job.Terms.Weights is not null && Model is null)
+        if (Job.Terms.StartFrom is not null && WarmStart is null || Job.Terms.Weights is not null && Model is null)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The analysis {Job.Settings.Analysis} starts from no model.", "job.start-from", "Remove the key."));
     }

@@ -15,10 +15,10 @@ public static class DroppedPatients
     private const double WarningShare = 0.05;
 
     /// <summary>The estimate from the sums over these patients so far.</summary>
-    public static double Read(State state, PatientSets sets) =>
+    public static double Read(AnalysisState state, PatientSets sets) =>
         state.Find<Counts>()!.BySet.Single(count => count.Sets == sets).Patients;
 
-    internal static State Add(State state, RoundTask round, DecodedSum sum)
+    internal static AnalysisState Add(AnalysisState state, RoundTask round, DecodedSum sum)
     {
         var next = Decode(round, sum);
         var counts = state.Find<Counts>()?.BySet ?? [];
@@ -26,7 +26,7 @@ public static class DroppedPatients
         return state.With(new Counts(earlier is null ? counts.Add(next) : counts.Replace(earlier, earlier.Pool(next))));
     }
 
-    internal static JobResult Publish(State state, JobResult result)
+    internal static JobResult Publish(AnalysisState state, JobResult result)
     {
         if (state.Find<Counts>()?.BySet is not { } counts)
             return result;
@@ -52,8 +52,8 @@ public static class DroppedPatients
     private static Count Decode(RoundTask round, DecodedSum sum)
     {
         var noise = round.Step.Noise!;
-        var patients = SideTotals.Decode(noise.Dimension - 1, noise, round.Code.Range, sum);
-        var deviation = noise.ComputeDeviation(round.Code.Parties, sum.Parties) / noise.Privacy.Clip;
+        var patients = AuxiliaryTotals.Decode(noise.Dimension - 1, noise, round.Encoding.Range, sum);
+        var deviation = noise.ComputeDeviation(round.Encoding.Parties, sum.Parties) / noise.Privacy.Clip;
         var ofSampling = (1 / noise.Privacy.SamplingRate - 1) / noise.SumsPerRound;
         return new Count(round.Step.Sets, patients, deviation * deviation / noise.SumsPerRound, ofSampling);
     }

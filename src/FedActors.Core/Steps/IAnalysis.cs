@@ -17,43 +17,43 @@ namespace FedActors.Core.Steps;
 public interface IAnalysis
 {
     /// <summary>The most that this analysis asks, whatever the sums are.</summary>
-    Disclosure Limits { get; }
+    AnalysisLimits Limits { get; }
 
     /// <summary>The longest answers that this analysis asks for, whatever the sums are.</summary>
-    VectorLengths Longest => default;
+    MaxVectorLengths MaxVectorLengths => default;
 
     /// <summary>The weights that the job trains or applies, before any sum has decided something. Null if it has none.
     /// </summary>
     IJobModel? Model => null;
 
     /// <summary>Null if the job cannot start from an earlier one.</summary>
-    IHeir? Heir => Model;
+    IWarmStart? WarmStart => Model;
 
     /// <summary>Why so many hospitals cannot carry out the analysis; empty if they can.</summary>
     IEnumerable<Fault> FindFaults(int hospitals) => [];
 
     /// <summary>The patients that the job's noise needs; null if the analysis has no such rule.</summary>
     /// <param name="data">The patients of all hospitals, as only a simulation has them. Else empty.</param>
-    PatientNeed? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) => null;
+    RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) => null;
 
     /// <summary>The state before the first sum of this analysis.</summary>
     /// <param name="before">What earlier analyses of the job have found, and the job's start weights.</param>
-    State Start(State before) => before;
+    AnalysisState Start(AnalysisState before) => before;
 
     /// <summary>The question of the next round; null if the analysis is finished.</summary>
-    Step? NextStep(State state);
+    Step? NextStep(AnalysisState state);
 
     /// <summary>The state after the hospitals have answered <see cref="NextStep"/>.</summary>
     /// <exception cref="FaultException">The sum ends the job.</exception>
-    State Update(State state, OpenSum sum);
+    AnalysisState Update(AnalysisState state, DecryptedSum sum);
 
     /// <summary>Adds the findings to the job's result. Each count passes <see cref="SmallCounts.Round"/>.</summary>
     /// <param name="state">The job's last state.</param>
-    JobResult Finish(State state, JobResult result);
+    JobResult Finish(AnalysisState state, JobResult result);
 
     /// <summary>Adds what the records of the rounds show. It follows the <see cref="Finish"/> of all analyses.
     /// </summary>
-    JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) => result;
+    JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) => result;
 }
 
 /// <summary>Builds the analysis that a job names.</summary>
@@ -61,8 +61,8 @@ public interface IAnalysis
 public delegate IAnalysis AnalysisFactory(JobContext job);
 
 /// <summary>The limits of an analysis. A hospital answers no round beyond them.</summary>
-/// <param name="MostRounds">The most sums. Repeated attempts do not count.</param>
-public sealed record Disclosure(int MostRounds)
+/// <param name="MaxRounds">The most sums. Repeated attempts do not count.</param>
+public sealed record AnalysisLimits(int MaxRounds)
 {
     /// <summary>What the approval page and the report say first about a job that <see cref="CanHoldRows"/>.</summary>
     public const string RowsWarning = "This model can contain your patients' rows.";
@@ -91,15 +91,15 @@ public sealed record Disclosure(int MostRounds)
     /// without noise.</summary>
     public ImmutableArray<StepNoise> Noise { get; init; } = [];
 
-    /// <summary>The noise that most rounds have; null for a job without noise.</summary>
+    /// <summary>The noise that most rounds have; null for a job without differential privacy.</summary>
     public StepNoise? MainNoise => Noise.MaxBy(noise => noise.Rounds);
 
-    /// <summary>The largest public number of patients at one hospital that all sums with noise allow; null without
+    /// <summary>The largest public number of patients at one hospital that all noisy sums allow; null without
     /// noise.</summary>
     public int? NoiseWeightCap => Noise.Min(noise => (int?)noise.WeightCap);
 
-    /// <summary>Whether the result can contain patients' rows, as a model does after gradient steps without noise.
-    /// </summary>
+    /// <summary>Whether the result can contain patients' rows, as a model does after gradient steps without
+    /// differential privacy.</summary>
     public bool CanHoldRows { get; init; }
 
     /// <summary>Puts the warning of <see cref="CanHoldRows"/> before all others.</summary>
@@ -138,7 +138,7 @@ public sealed record Disclosure(int MostRounds)
 
     /// <summary>The most cells in a published table; 0 for a job that trains a model, which has no such limit.
     /// </summary>
-    public long MostCells { get; init; }
+    public long MaxCells { get; init; }
 
     /// <summary>
     /// Whether every sum of the job must hold the same hospitals. The difference of two such sums over other hospitals

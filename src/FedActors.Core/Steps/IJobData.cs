@@ -9,21 +9,24 @@ namespace FedActors.Core.Steps;
 public interface IHospitalData : IAsyncDisposable
 {
     /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread. For a
-    /// job with noise, a node opens a view without any patient: see <see cref="IJobData.ReadPatients"/>.</summary>
+    /// job with differential privacy, a node opens a view without any patient: see
+    /// <see cref="IJobData.ReadPatients"/>.</summary>
     /// <param name="hospital">This hospital's name: its value of the column <c>hospital</c>.</param>
     /// <param name="snapshot">The rows of the job's study.</param>
     /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>
-    ValueTask<IJobData> OpenAsync(HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop);
+    ValueTask<IJobData> OpenAsync(
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken);
 }
 
 /// <summary>One job's view of a hospital's patients. Patients stay behind it.</summary>
 public interface IJobData
 {
-    /// <summary>The view with the real patients. A job with noise calls this only after its charge, so no refusal can
-    /// depend on a row. Closing this view closes both.</summary>
+    /// <summary>The view with the real patients. A job with differential privacy calls this only after its charge, so
+    /// no refusal can depend on a row. Closing this view closes both.</summary>
     IJobData ReadPatients() => this;
 
-    /// <summary>The view for a step with noise. It holds no patient of another set. With both sets, nobody is held out.
+    /// <summary>The view for a step with differential privacy. It holds no patient of another set. With both sets,
+    /// nobody is held out.
     /// It ends the views that earlier calls have given.</summary>
     /// <remarks>The default suits data without held-out patients, and gives them to no test.</remarks>
     IJobData Restrict(PatientSets sets) =>
@@ -33,13 +36,13 @@ public interface IJobData
     Readiness Check(IQuestion question);
 
     /// <summary>Answers a <see cref="SumStep"/> without noise. The same question gives the same answer.</summary>
-    /// <param name="answer">All zeros. Receives whole numbers from 0 to <see cref="SumStep.LargestNumber"/>, or
-    /// <see cref="VectorCodes.WideNumbers.Withheld"/>.</param>
-    /// <exception cref="SteeredFitException">The patients contradict the question's coefficients.</exception>
-    ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop);
+    /// <param name="answer">All zeros. Receives whole numbers from 0 to <see cref="SumStep.MaxNumber"/>, or
+    /// <see cref="VectorCodes.MultiWordEncoding.Withheld"/>.</param>
+    /// <exception cref="ManipulatedFitException">The patients contradict the question's coefficients.</exception>
+    ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken);
 
     /// <summary>For a <see cref="SumStep"/> with noise: what each patient adds to the answer.</summary>
-    ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop);
+    ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken cancellationToken);
 
     /// <summary>Frees the job's rows and ends its program. The job can be opened again, on the same snapshot.</summary>
     ValueTask CloseAsync() => ValueTask.CompletedTask;

@@ -18,7 +18,8 @@ public sealed class JobHistory
     private RoundTask? _planned;
     private DescribedRound? _described;
 
-    private JobHistory(AnalysisRun run, State state, ImmutableList<RoundRecord> rounds, Digest link, Fault? end = null)
+    private JobHistory(
+        AnalysisRun run, AnalysisState state, ImmutableList<RoundRecord> rounds, Digest link, Fault? end = null)
     {
         Run = run;
         State = state;
@@ -38,9 +39,9 @@ public sealed class JobHistory
 
     public AnalysisRun Run { get; }
 
-    public State State { get; }
+    public AnalysisState State { get; }
 
-    /// <summary>The <see cref="Steps.State.Hash"/>, as the record of releases writes it.</summary>
+    /// <summary>The <see cref="Steps.AnalysisState.Hash"/>, as the record of releases writes it.</summary>
     public string StateHash { get; }
 
     /// <summary>One record for each sum.</summary>
@@ -81,7 +82,7 @@ public sealed class JobHistory
         if (parts is not [var header, var findings, var weights, var kept]
             || OutcomeJson.Read<Stored>(header) is not { } stored)
             return null;
-        var state = new State(StateParts.Parse(findings), ReadModel(weights))
+        var state = new AnalysisState(StateParts.Parse(findings), ReadModel(weights))
         {
             Kept = ReadModel(kept),
             Sums = stored.Rounds.Length,
@@ -106,7 +107,7 @@ public sealed class JobHistory
     ];
 
     /// <summary>The round in which these hospitals answer the next step.</summary>
-    /// <inheritdoc cref="AnalysisRun.PlanRound(State, ImmutableArray{HospitalId})" path="/exception"/>
+    /// <inheritdoc cref="AnalysisRun.PlanRound(AnalysisState, ImmutableArray{HospitalId})" path="/exception"/>
     public RoundTask Plan(ImmutableArray<HospitalId> participants)
     {
         if (_planned is { } known
@@ -117,21 +118,22 @@ public sealed class JobHistory
 
     /// <summary>Everything that the hospitals of a round must agree on. Masks cancel only between equal shapes.
     /// </summary>
-    /// <inheritdoc cref="RoundTask.Code" path="/exception"/>
+    /// <inheritdoc cref="RoundTask.Encoding" path="/exception"/>
     public SumShape Describe(RoundTask round)
     {
         if (_described is { } known && ReferenceEquals(known.Round, round))
             return known.Shape;
         var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Run.Limits.Revision);
-        round.Code.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
+        round.Encoding.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Participants.Length);
-        var shape = new SumShape(round.Code.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
+        var shape = new SumShape(round.Encoding.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
         _described = new DescribedRound(round, shape);
         return shape;
     }
 
     /// <summary>The length that the weights are padded to when they leave a hospital.</summary>
-    public int MeasureModelRoom() => checked((int)Math.Max(Run.Longest.WeightBytes, State.Weights.Bytes));
+    public int MeasurePaddedModelLength() =>
+        checked((int)Math.Max(Run.MaxVectorLengths.WeightBytes, State.Weights.Bytes));
 
     /// <summary>The <see cref="Link"/> after this sum.</summary>
     public Digest Extend(SealedSum sum) => Extend(Link, sum);
@@ -147,8 +149,8 @@ public sealed class JobHistory
     {
         var round = Plan(sum.Offer.Participants);
         var hospitals = sum.ListHospitals();
-        var withoutPadding = words[..Math.Min(words.Length, round.Code.Bytes)];
-        if (round.Code.Decode(withoutPadding, hospitals.Length) is not { } decoded)
+        var withoutPadding = words[..Math.Min(words.Length, round.Encoding.Bytes)];
+        if (round.Encoding.Decode(withoutPadding, hospitals.Length) is not { } decoded)
             return null;
         var (next, end) = TryUpdate(round, decoded with { Buffers = buffers });
         var record = round.Describe(sum.Offer.Id, hospitals, decoded, next);
@@ -181,12 +183,12 @@ public sealed class JobHistory
     private static GlobalModel ReadModel(byte[] bytes) =>
         bytes.Length == 0 ? GlobalModel.None : GlobalModel.Unread(bytes, Digest.Of(bytes));
 
-    private (State Next, Fault? End) TryUpdate(RoundTask round, DecodedSum sum)
+    private (AnalysisState Next, Fault? End) TryUpdate(RoundTask round, DecodedSum sum)
     {
         var unchanged = State with { Loss = double.NaN, Figures = [] };
         try
         {
-            return round.FindShortage(sum) is { } shortage ? (unchanged, shortage) : (Run.Update(round, sum), null);
+            return round.FindShortfall(sum) is { } shortfall ? (unchanged, shortfall) : (Run.Update(round, sum), null);
         }
         catch (FaultException e)
         {
@@ -208,7 +210,7 @@ public sealed class JobHistory
             JobFaults.JobNotDone,
             $"The job is not done. This model is from round {iteration} of {model.Rounds}.{cause}");
         if (Run.Limits.CanHoldRows)
-            result = Disclosure.WarnOfRows(result);
+            result = AnalysisLimits.WarnOfRows(result);
         return outcome with { Result = result.ToBytes(), Model = result.Parameters };
     }
 

@@ -68,7 +68,8 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
             + "not approved it.");
     }
 
-    private static string NameSome(HashSet<string> hospitals) => ShortList.Of(hospitals.Order(StringComparer.Ordinal));
+    private static string NameSome(HashSet<string> hospitals) =>
+        TruncatedList.Of(hospitals.Order(StringComparer.Ordinal));
 
     private static ImmutableArray<string> ListHospitals(IEnumerable<RoundRecord> rounds) =>
         [.. rounds.SelectMany(round => round.Included).Distinct().Order().Select(hospital => $"{hospital}")];

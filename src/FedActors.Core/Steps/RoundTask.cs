@@ -11,22 +11,22 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Core.Steps;
 
 /// <summary>One round as a hospital has derived it from job, state and hospitals. It is never sent.</summary>
-/// <param name="Participants">As <see cref="Offer.Participants"/>.</param>
+/// <param name="Participants">As <see cref="RoundOffer.Participants"/>.</param>
 public sealed record RoundTask(
-    AnalysisRun Run, State State, Step Step, ImmutableArray<HospitalId> Participants, Quorum Quorum)
+    AnalysisRun Run, AnalysisState State, Step Step, ImmutableArray<HospitalId> Participants, Quorum Quorum)
 {
     /// <summary>The most hospitals in a sum of this code. See <see cref="FixCode"/>.</summary>
     public int Parties { get; private init; } = Participants.Length;
 
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public FixedPointCode Code => field ??= Step.ChooseCode(Parties);
+    public FixedPointEncoding Encoding => field ??= Step.ChooseCode(Parties);
 
     /// <summary>The words that leave a hospital: those of the code, and then zeros. Their number follows from the job.
     /// </summary>
-    /// <inheritdoc cref="Code" path="/exception"/>
+    /// <inheritdoc cref="Encoding" path="/exception"/>
     public int PaddedWords =>
-        checked((int)(Code.Words - Step.Length + Run.Longest.MeasureRoom(Step, Participants.Length)));
+        checked((int)(Encoding.Words - Step.Length + Run.MaxVectorLengths.MeasureCapacity(Step, Participants.Length)));
 
     public Thresholds Thresholds => Quorum.ChooseThresholds(Participants.Length);
 
@@ -51,11 +51,12 @@ public sealed record RoundTask(
     }
 
     /// <summary>Whether the sum of these vectors could wrap.</summary>
-    /// <inheritdoc cref="Code" path="/exception"/>
+    /// <inheritdoc cref="Encoding" path="/exception"/>
     public bool Overflows() =>
-        Code.ToRing(Step.Noise?.MeasureTail(Participants.Length) ?? 0).Overflows(Participants.Length);
+        Encoding.ToRing(Step.Noise?.MeasureTail(Participants.Length) ?? 0).Overflows(Participants.Length);
 
-    /// <summary>What a round with noise asks of the ledger. All rounds of a job share one grant.</summary>
+    /// <summary>What a round with differential privacy asks of the ledger. All rounds of a job share one
+    /// grant.</summary>
     public ChargeRequest Price(RoundId id)
     {
         var noise = Step.Noise!;
@@ -70,7 +71,7 @@ public sealed record RoundTask(
     }
 
     /// <summary>The record of this round, with everything that follows from its sum.</summary>
-    public RoundRecord Describe(RoundId id, ImmutableArray<HospitalId> included, DecodedSum sum, State next)
+    public RoundRecord Describe(RoundId id, ImmutableArray<HospitalId> included, DecodedSum sum, AnalysisState next)
     {
         var dropped = Participants.Except(included).Select(Dropout.WithoutReason);
         return new RoundRecord(id, included, [.. dropped], next.Weights.Hash)
@@ -88,14 +89,14 @@ public sealed record RoundTask(
     }
 
     /// <summary>Why the sum covers fewer patients than the job requires; null if it covers enough.</summary>
-    public Fault? FindShortage(DecodedSum sum)
+    public Fault? FindShortfall(DecodedSum sum)
     {
-        var least = Quorum.Participation.MinimumSampleShare;
-        if (Step.FullWeight is not { } full || sum.TotalWeight >= least * full)
+        var min = Quorum.Participation.MinimumSampleShare;
+        if (Step.FullWeight is not { } full || sum.TotalWeight >= min * full)
             return null;
         return new Fault(JobFaults.TooFewHospitals,
             $"The survivors of round {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the patients, the "
-                + $"job asks for {least:P1}.",
+                + $"job asks for {min:P1}.",
             "job.participation.minimum-sample-share",
             "Continue in a new job with start-from. Name the large hospitals in job.participation.require, so that "
                 + "rounds wait for them.");

@@ -43,7 +43,7 @@ public sealed class StateParts
 
     public ImmutableArray<byte> Bytes => _encoded.Value.Bytes;
 
-    /// <summary>SHA-256 of <see cref="State.Kept"/>; default if the job keeps no earlier model.</summary>
+    /// <summary>SHA-256 of <see cref="AnalysisState.Kept"/>; default if the job keeps no earlier model.</summary>
     public Digest KeptModel =>
         _entries.TryGetValue(KeptModelName, out var entry) && Digest.TryParse(entry.Text.Trim('"'), out var hash)
             ? hash

@@ -19,19 +19,19 @@ public abstract record Step(string Name)
     public int Iteration { get; init; }
 
     /// <summary>Whether the step may add the Hessian of a regression. It is padded to
-    /// <see cref="VectorLengths.AboutFit"/>.</summary>
+    /// <see cref="MaxVectorLengths.AboutFit"/>.</summary>
     public bool IsAboutFit { get; init; }
 
     /// <summary>For a step that improves the model, or tests it between two such steps: that model, with everything
     /// that earlier sums have decided.</summary>
     public IJobModel? Model { get; init; }
 
-    /// <summary>The step's noise and privacy cost; null in a job without noise. The hospital charges its ledger before
-    /// it lets the step answer.</summary>
+    /// <summary>The step's noise and privacy cost; null in a job without differential privacy. The hospital charges its
+    /// ledger before it lets the step answer.</summary>
     public StepNoise? Noise { get; init; }
 
-    /// <summary>The patients that a step with noise reads. The hospital charges these, and gives the step no others.
-    /// </summary>
+    /// <summary>The patients that a step with differential privacy reads. The hospital charges these, and gives the
+    /// step no others.</summary>
     public PatientSets Sets { get; init; } = PatientSets.All;
 
     /// <summary>The patients at all hospitals together, for the hospitals' policies; 0 if the number is unknown.
@@ -50,7 +50,7 @@ public abstract record Step(string Name)
 
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public abstract FixedPointCode ChooseCode(int hospitals);
+    public abstract FixedPointEncoding ChooseCode(int hospitals);
 
     /// <summary>Why no hospital may answer this step, whatever its patients are; null if it may.</summary>
     public virtual Fault? FindFault() => null;
@@ -63,7 +63,8 @@ public abstract record Step(string Name)
     /// an error would tell the hub something about them.</summary>
     /// <param name="encoded">As long as the code says; overwritten.</param>
     /// <exception cref="OperationCanceledException">The round is over.</exception>
-    public abstract ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop);
+    public abstract ValueTask<StepOutcome> AnswerAsync(
+        StepInput input, Memory<byte> encoded, CancellationToken cancellationToken);
 
     /// <summary>The parts of the vector that exceeded their range at some hospital, by name.</summary>
     public virtual ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) => [];
@@ -72,9 +73,9 @@ public abstract record Step(string Name)
 /// <summary>What a hospital gives a step, so that the step can answer.</summary>
 /// <param name="Code">As <see cref="Step.ChooseCode"/> gives it for the invited hospitals.</param>
 /// <param name="Patients">As <see cref="Readiness.Patients"/>.</param>
-public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointCode Code, long Patients)
+public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointEncoding Code, long Patients)
 {
-    /// <summary>Null in a job without noise. Otherwise the ledger has been charged.</summary>
+    /// <summary>Null in a job without differential privacy. Otherwise the ledger has been charged.</summary>
     public NoiseSource? Noise { get; init; }
 
     /// <summary>The source of the words that replace a withheld answer.</summary>
@@ -98,11 +99,12 @@ public readonly record struct StepProgress(int Done, int Total);
 /// its message may contain a patient's values.</param>
 public readonly record struct StepOutcome(bool HasFailed, Exception? Cause)
 {
-    /// <summary>For the hospital's log in a job with noise: the first tensor that exceeded the range, or null.
-    /// </summary>
+    /// <summary>For the hospital's log in a job with differential privacy: the first tensor that exceeded the range, or
+    /// null.</summary>
     public string? TensorBeyond { get; init; }
 
-    /// <summary>Whether the hospital has withheld its answer because of a <see cref="SteeredFitException"/>.</summary>
+    /// <summary>Whether the hospital has withheld its answer because of a
+    /// <see cref="ManipulatedFitException"/>.</summary>
     public bool IsSteered { get; init; }
 
     /// <inheritdoc cref="ClippedSum.FirstFailure"/>

@@ -10,15 +10,16 @@ namespace FedActors.Core.Steps;
 //  One hospital's answer to a question
 //      Without noise: count -> encode. With noise: clip each patient -> add noise -> encode.
 //  Failures: without noise, the hospital sends random words, and adds one to a masked count of failures, which ends the
-//            job. If a fit seems steered, it sends random words with the question's flag "too large".
+//            job. If a fit seems manipulated, it sends random words with the question's flag "too large".
 //            If a script or a network fails, the hospital leaves the round instead.
-//            With noise, a failure costs only its patient. Any other failure throws, and nothing is sent.
+//            With differential privacy, a failure costs only its patient. Any other failure throws, and nothing is
+//            sent.
 
 /// <summary>All hospitals answer a question with whole numbers. The sum is exact, and caps no hospital.</summary>
 public sealed record SumStep : Step
 {
     /// <summary>The largest number in an answer. A double then holds the sum of 2^17 hospitals exactly.</summary>
-    public const long LargestNumber = WideNumbers.DigitBase;
+    public const long MaxNumber = MultiWordEncoding.DigitBase;
 
     /// <param name="job">If it has noise, the step is its only sum. The job's clip limits the length of one patient's
     /// numbers.</param>
@@ -27,7 +28,7 @@ public sealed record SumStep : Step
     {
     }
 
-    /// <param name="noise">For as many numbers as the question has; null in a job without noise.</param>
+    /// <param name="noise">For as many numbers as the question has; null in a job without differential privacy.</param>
     public SumStep(string name, JobContext job, IQuestion question, StepNoise? noise) : base(name)
     {
         Question = question;
@@ -40,20 +41,21 @@ public sealed record SumStep : Step
 
     public override int Length => Noise?.Dimension ?? Math.Max(1, Question.Length);
 
-    public override FixedPointCode ChooseCode(int hospitals)
+    public override FixedPointEncoding ChooseCode(int hospitals)
     {
         if (Noise is not null)
             return Noise.ChooseCode(hospitals);
-        return new FixedPointCode(64, hospitals, weightCap: 1, range: 1, values: 1, Length, mostScaleBits: 8);
+        return new FixedPointEncoding(64, hospitals, weightCap: 1, range: 1, values: 1, Length, maxScaleBits: 8);
     }
 
     public override ValueTask<Readiness> PrepareAsync(IJobData data) => Question.PrepareAsync(data);
 
-    public override ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop)
+    public override ValueTask<StepOutcome> AnswerAsync(
+        StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
         if (Noise is null)
-            return CountAsync(input, encoded, stop);
-        return ReleaseAsync(Noise, input, encoded, stop);
+            return CountAsync(input, encoded, cancellationToken);
+        return ReleaseAsync(Noise, input, encoded, cancellationToken);
     }
 
     /// <summary>One total for each number of the question.</summary>
@@ -67,59 +69,60 @@ public sealed record SumStep : Step
         if (Noise is null)
             return [.. sum.Counts.Select(count => (double)count)];
 
-        // A sum with noise arrives as a mean over the public numbers of patients, in units of the clip.
+        // A noisy sum arrives as a mean over the public numbers of patients, in units of the clip.
         var unit = sum.TotalWeight * Noise.Privacy.Clip / Noise.Privacy.SamplingRate;
         return [.. sum.Mean.Take(Question.Length).Select(mean => mean * unit)];
     }
 
-    private async ValueTask<StepOutcome> CountAsync(StepInput input, Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<StepOutcome> CountAsync(
+        StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
         try
         {
             var answer = new double[Question.Length];
-            await input.Data.AnswerAsync(Question.For(input.Hospital), answer, stop);
+            await input.Data.AnswerAsync(Question.For(input.Hospital), answer, cancellationToken);
             Encode(input, answer, hasFailed: false, encoded.Span);
             return new StepOutcome(HasFailed: false, Cause: null);
         }
-        catch (SteeredFitException)
+        catch (ManipulatedFitException)
         {
             var flagged = Question.AnswerTooLarge();
             Encode(input, flagged ?? WithholdAll(), hasFailed: flagged is null, encoded.Span);
             return new StepOutcome { IsSteered = true };
         }
-        catch (Exception e) when (!stop.IsCancellationRequested && e is not HospitalFailedException)
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is not HospitalFailedException)
         {
             Encode(input, WithholdAll(), hasFailed: true, encoded.Span);
             return new StepOutcome(HasFailed: true, e);
         }
     }
 
-    private double[] WithholdAll() => [.. Enumerable.Repeat(WideNumbers.Withheld, Question.Length)];
+    private double[] WithholdAll() => [.. Enumerable.Repeat(MultiWordEncoding.Withheld, Question.Length)];
 
     private static void Encode(StepInput input, double[] answer, bool hasFailed, Span<byte> encoded)
     {
         input.Code.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
-        int[] withheld = [.. Enumerable.Range(0, answer.Length).Where(at => answer[at] == WideNumbers.Withheld)];
+        int[] withheld = [.. Enumerable.Range(0, answer.Length).Where(at => answer[at] == MultiWordEncoding.Withheld)];
         input.Code.Scramble(withheld, input.Random, encoded);
     }
 
     private async ValueTask<StepOutcome> ReleaseAsync(
-        StepNoise noise, StepInput input, Memory<byte> encoded, CancellationToken stop)
+        StepNoise noise, StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
         var source = input.Noise!;
         var release = new NoisySum(noise, input.Code.Parties, source.Random);
         var sum = new long[noise.Dimension];
-        var patients = await input.Data.SplitByPatientAsync(Question.For(input.Hospital), stop);
-        await release.ReleaseAsync(patients, sum, stop);
+        var patients = await input.Data.SplitByPatientAsync(Question.For(input.Hospital), cancellationToken);
+        await release.ReleaseAsync(patients, sum, cancellationToken);
         input.Code.EncodeWhole(sum, source.NominalPatients, encoded.Span);
         return new StepOutcome { PatientFailure = release.FirstFailure };
     }
 
     private static long ToWhole(double number)
     {
-        if (number == WideNumbers.Withheld)
+        if (number == MultiWordEncoding.Withheld)
             return 0;
-        if (!double.IsInteger(number) || number is < 0 or > LargestNumber)
+        if (!double.IsInteger(number) || number is < 0 or > MaxNumber)
             throw new InvalidOperationException("An answer is not a whole number within its limits.");
         return (long)number;
     }
@@ -135,8 +138,8 @@ public interface IQuestion
     /// </summary>
     IQuestion For(HospitalId hospital) => this;
 
-    /// <summary>The answer that says only "too large", as <see cref="WideNumbers.FlagTooLarge"/> makes it. Null if
-    /// the question has no such flag. A hospital that withholds its answer then counts as failed.</summary>
+    /// <summary>The answer that says only "too large", as <see cref="MultiWordEncoding.FlagTooLarge"/> makes it. Null
+    /// if the question has no such flag. A hospital that withholds its answer then counts as failed.</summary>
     double[]? AnswerTooLarge() => null;
 
     /// <inheritdoc cref="Step.PrepareAsync"/>

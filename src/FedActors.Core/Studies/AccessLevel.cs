@@ -6,7 +6,8 @@ public enum AccessLevel
     /// <summary>Only jobs with differential privacy.</summary>
     Private = 1,
 
-    /// <summary>Also jobs without noise that the officers have seen. Each of their sums holds all hospitals.</summary>
+    /// <summary>Also jobs without differential privacy that the officers have seen. Each of their sums holds all
+    /// hospitals.</summary>
     Planned = 2,
 
     /// <summary>The study's people and hospitals can reconstruct the patients' rows.</summary>
@@ -16,13 +17,14 @@ public enum AccessLevel
 /// <summary>What raises a study above <see cref="AccessLevel.Private"/>.</summary>
 public enum AccessFeature
 {
-    /// <summary>A job without noise. All other features need <see cref="AccessLevel.Trusted"/>.</summary>
+    /// <summary>A job without differential privacy. All other features need
+    /// <see cref="AccessLevel.Trusted"/>.</summary>
     ExactJob = 1,
 
     /// <summary>Jobs without noise that no officer has seen.</summary>
     Exploring = 2,
 
-    /// <summary>Training by gradient steps without noise.</summary>
+    /// <summary>Training by gradient steps without differential privacy.</summary>
     TrainingWithoutNoise = 3,
 
     /// <summary>Sums without noise that may lack a hospital of the study.</summary>

@@ -11,27 +11,27 @@ namespace FedActors.Core.Studies;
 /// whom it trusts, and a hospital's policy names the highest level that it allows. See docs/disclosure.md.
 /// </summary>
 /// <param name="Needs">In the order of <see cref="AccessFeature"/>.</param>
-public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
+public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
 {
     /// <summary>The <c>maximum-access</c> of the policy that <c>fedactors join</c> writes.</summary>
-    public const AccessLevel UsualMaximum = AccessLevel.Planned;
+    public const AccessLevel DefaultMaximum = AccessLevel.Planned;
 
     /// <summary>The <c>minimum-count</c> of that policy. So an officer can approve exact counts.</summary>
-    public const int UsualLeastCount = 1;
+    public const int DefaultMinCount = 1;
 
     public AccessLevel Level => Needs.Select(need => need.Level).DefaultIfEmpty(AccessLevel.Private).Max();
 
     /// <summary>Derives the level. Researchers, simulations, approval pages and the hospital's judge all ask here.
     /// </summary>
     /// <param name="jobs">The planned jobs, and any others that count: those that have run, or shall run.</param>
-    /// <param name="leastCount">The <c>minimum-count</c> of the hospital's policy.</param>
-    public static StudyAccess Derive(StudyPlan study, IEnumerable<StudyJob> jobs, long leastCount) =>
-        Derive(jobs, explores: study.Explore.Jobs > 0, study.MinimumCount, leastCount);
+    /// <param name="minCount">The <c>minimum-count</c> of the hospital's policy.</param>
+    public static StudyAccess Derive(StudyPlan study, IEnumerable<StudyJob> jobs, long minCount) =>
+        Derive(jobs, explores: study.Explore.Jobs > 0, study.MinimumCount, minCount);
 
     /// <summary>The level of a study that plans only this job.</summary>
     /// <param name="hospitals">Sorted.</param>
-    public static StudyAccess Derive(AnalysisRun job, ImmutableArray<HospitalId> hospitals, long leastCount) =>
-        Derive([StudyJob.Of(job, hospitals)], explores: false, job.Job.MinimumCount, leastCount);
+    public static StudyAccess Derive(AnalysisRun job, ImmutableArray<HospitalId> hospitals, long minCount) =>
+        Derive([StudyJob.Of(job, hospitals)], explores: false, job.Job.MinimumCount, minCount);
 
     public bool Has(AccessFeature feature) => Needs.Any(need => need.Feature == feature);
 
@@ -52,9 +52,9 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
     /// <summary>Tells a researcher the level before any hospital does, and whether a new policy allows it.</summary>
     public string Forecast()
     {
-        if (Level <= UsualMaximum)
+        if (Level <= DefaultMaximum)
             return $"{this}";
-        var remedies = Needs.Where(need => need.Level > UsualMaximum).Select(need => need.Remedy);
+        var remedies = Needs.Where(need => need.Level > DefaultMaximum).Select(need => need.Remedy);
         return $"{this} A hospital with a new policy refuses that level ({StudyFaults.AccessAbovePolicy.Code()}). "
             + string.Join(' ', remedies);
     }
@@ -68,32 +68,32 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
         return $"The access level is {EnumText.Of(Level)}, because of {Join(causes)}.";
     }
 
-    private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int minimumCount, long leastCount)
+    private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int minimumCount, long minCount)
     {
         var exact = jobs.Where(job => !job.HasNoise).ToList();
-        var hasLowCount = explores && minimumCount < leastCount;
-        AccessNeed?[] needs =
+        var hasLowCount = explores && minimumCount < minCount;
+        AccessRequirement?[] needs =
         [
             Find(AccessFeature.ExactJob, _ => true),
             Find(AccessFeature.Exploring, job => job.HasExplored, isInStudy: explores),
             Find(AccessFeature.TrainingWithoutNoise, job => job.CanHoldRows),
             Find(AccessFeature.Script, job => job.RunsScript),
             Find(AccessFeature.MissingHospitals, job => !job.NeedsAll),
-            Find(AccessFeature.LowMinimumCount, job => job.MinimumCount < leastCount, isInStudy: hasLowCount),
+            Find(AccessFeature.LowMinimumCount, job => job.MinimumCount < minCount, isInStudy: hasLowCount),
         ];
-        return new StudyAccess([.. needs.OfType<AccessNeed>()]);
+        return new StudyAccess([.. needs.OfType<AccessRequirement>()]);
 
-        AccessNeed? Find(AccessFeature feature, Func<StudyJob, bool> hasIt, bool isInStudy = false)
+        AccessRequirement? Find(AccessFeature feature, Func<StudyJob, bool> hasIt, bool isInStudy = false)
         {
             if (isInStudy)
-                return new AccessNeed(feature, Jobs: []);
+                return new AccessRequirement(feature, Jobs: []);
             var names = exact.Where(hasIt).Select(job => job.ShortName).Distinct().ToImmutableArray();
-            return names.IsEmpty ? null : new AccessNeed(feature, names);
+            return names.IsEmpty ? null : new AccessRequirement(feature, names);
         }
     }
 
-    private static string Join(IEnumerable<AccessNeed> needs) => string.Join(", and ", needs);
+    private static string Join(IEnumerable<AccessRequirement> needs) => string.Join(", and ", needs);
 
-    private static string Explain(AccessLevel level, IEnumerable<AccessNeed> needs) =>
+    private static string Explain(AccessLevel level, IEnumerable<AccessRequirement> needs) =>
         $"The level {EnumText.Of(level)} is needed for {Join(needs)}.";
 }

@@ -30,10 +30,10 @@ public sealed record StudyJob
 
     public AnalysisRun Run => OpenRun!();
 
-    /// <summary>The most that the job's noise lets it reveal; default for a job without noise.</summary>
+    /// <summary>The most that the job's noise lets it reveal; default for a job without differential privacy.</summary>
     public PrivacyBudget Cost { get; }
 
-    /// <summary>The releases of a job with noise.</summary>
+    /// <summary>The releases of a job with differential privacy.</summary>
     /// <inheritdoc cref="Noise.NoiseBudget.Terms" path="/exception"/>
     public PrivacyTerms Terms => _terms.Value ??= Run.Budget!.Terms;
 
@@ -48,10 +48,10 @@ public sealed record StudyJob
     /// <inheritdoc cref="JobContext.MinimumCount"/>
     public int MinimumCount { get; }
 
-    /// <inheritdoc cref="Disclosure.CanHoldRows"/>
+    /// <inheritdoc cref="AnalysisLimits.CanHoldRows"/>
     public bool CanHoldRows { get; }
 
-    /// <inheritdoc cref="Disclosure.RunsScript"/>
+    /// <inheritdoc cref="AnalysisLimits.RunsScript"/>
     public bool RunsScript { get; }
 
     /// <summary>As <see cref="SignedJob.NeedsAll"/>. For a planned job: as a researcher's program will sign it.
@@ -64,7 +64,7 @@ public sealed record StudyJob
     public JobContext Job => Run.Job;
 
     /// <summary>The most that the job can ask.</summary>
-    public Disclosure Limits => Run.Limits;
+    public AnalysisLimits Limits => Run.Limits;
 
     /// <summary>Null only within the cache of a <see cref="StudyReader"/>.</summary>
     internal Func<AnalysisRun>? OpenRun { get; init; }

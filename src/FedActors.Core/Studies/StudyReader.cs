@@ -14,19 +14,19 @@ public sealed class StudyReader(AnalysisFactory analyses)
 {
     /// <summary>The most analyses that a reader keeps. One with noise takes about 50 kB. A hospital works on at most
     /// half as many jobs at a time.</summary>
-    public const int MostRuns = 128;
+    public const int MaxRuns = 128;
 
-    private const int MostStudies = 1024;
+    private const int MaxStudies = 1024;
 
     // A hospital judges each job by all earlier jobs of its study. This holds 16 full studies, in a few megabytes.
-    private const int MostJobs = 16 * StudyRules.MostJobs;
+    private const int MaxJobs = 16 * StudyRules.MaxJobs;
 
     // A costly analysis counts as several, so that many of them cannot fill the memory. This is for a whole limit.
-    private const int RunsPerLimit = MostRuns / 2;
+    private const int RunsPerLimit = MaxRuns / 2;
 
-    private readonly LimitedCache<Digest, KeptRun> _runs = new(MostRuns, kept => kept.Weight);
-    private readonly LimitedCache<(Digest Study, Digest Job), StudyJob> _jobs = new(MostJobs);
-    private readonly LimitedCache<Digest, PlannedJobs> _planned = new(MostStudies);
+    private readonly LruCache<Digest, CachedRun> _runs = new(MaxRuns, kept => kept.Weight);
+    private readonly LruCache<(Digest Study, Digest Job), StudyJob> _jobs = new(MaxJobs);
+    private readonly LruCache<Digest, PlannedJobs> _planned = new(MaxStudies);
 
     /// <summary>Whether the study's budget pays for its planned jobs and these others. Their Renyi divergences add up.
     /// The order follows from the study alone, so it is fixed before the first release.</summary>
@@ -49,7 +49,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
             .Aggregate(filter, (soFar, job) => soFar?.Admit(job.Terms, budget));
     }
 
-    /// <summary>What these jobs with noise cost together, for people. One job shows its own cost.</summary>
+    /// <summary>What these jobs with differential privacy cost together, for people. One job shows its own
+    /// cost.</summary>
     public static double MeasureEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
     {
         var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.Whole));
@@ -145,7 +146,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
             {
                 known.Add(ReadJob(study, job, $"study.jobs, job {index + 1}"));
             }
-            catch (FaultException e) when (e.Faults[0].Number.IsAnyOf(JobFaults.UnknownAnalysis, InputFaults.UnknownKey))
+            catch (FaultException e)
+                when (e.Faults[0].Number.IsAnyOf(JobFaults.UnknownAnalysis, InputFaults.UnknownKey))
             {
                 unknown.Add(new UnknownJob(job.Terms.Name, e.Faults[0]));
             }
@@ -169,13 +171,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
         return job;
     }
 
-    private KeptRun Open(CompiledJob job, string where)
+    private CachedRun Open(CompiledJob job, string where)
     {
         try
         {
-            var budget = new ReadingBudget(ReadingLimit.Usual);
+            var budget = new ParsingBudget(ParsingLimit.Default);
             var run = AnalysisRun.Open(job, analyses);
-            return new KeptRun(run, Weight: Math.Max(1, (int)(RunsPerLimit * budget.Spent)));
+            return new CachedRun(run, Weight: Math.Max(1, (int)(RunsPerLimit * budget.Spent)));
         }
         catch (FaultException e)
         {
@@ -192,10 +194,10 @@ public sealed class StudyReader(AnalysisFactory analyses)
     }
 
     private static Fault Exceed(string what, string where, string key) => new(
-        JobFaults.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
+        JobFaults.JobBeyondStudy, UntrustedText.Safe(what), $"{where}: job.{key}",
         "Change the job, or widen the study with 'fedactors study amend'.");
 
-    private sealed record KeptRun(AnalysisRun Run, int Weight);
+    private sealed record CachedRun(AnalysisRun Run, int Weight);
 }
 
 /// <summary>The jobs that a study has planned.</summary>

@@ -15,10 +15,10 @@ public sealed record DecodedSum(
     ImmutableArray<long> Counts = default)
 {
     /// <summary>The largest absolute loss that a sum can hold.</summary>
-    public const double LargestLoss = 1e9;
+    public const double MaxLoss = 1e9;
 
     /// <summary>The weighted mean loss of the parties that sent a loss. NaN if none did. Infinite if a loss was beyond
-    /// <see cref="LargestLoss"/>.</summary>
+    /// <see cref="MaxLoss"/>.</summary>
     public double Loss { get; init; } = double.NaN;
 
     /// <summary>The weighted mean changes of the running statistics. Empty if the parties sent none.</summary>

@@ -12,7 +12,7 @@ namespace FedActors.Core.VectorCodes;
 public sealed class GlobalModel
 {
     // A larger model does not keep its numbers twice.
-    private const int MostKept = 1 << 25;                                       // bytes
+    private const int MaxKept = 1 << 25;                                       // bytes
 
     private readonly byte[] _content;
     private readonly int _length;
@@ -123,7 +123,7 @@ public sealed class GlobalModel
     {
         var numbers = new double[_content.Length / Element.Size()];
         Element.Read(_content, numbers);
-        if (_content.Length <= MostKept)
+        if (_content.Length <= MaxKept)
             _widened = numbers;
         return numbers;
     }

@@ -19,9 +19,9 @@ public sealed class JobBuffers
     /// <summary>An array of exactly this length, with arbitrary content. The caller owns it.</summary>
     public byte[] Rent(int length)
     {
-        if (length <= Payload.MostSmall)
+        if (length <= Payload.MaxSmall)
             return new byte[length];
-        var buffer = TakeFree(length) ?? LargeGarbage.Allocate(length);
+        var buffer = TakeFree(length) ?? LargeObjectCollector.Allocate(length);
         _rented.Add(buffer, null);
         return buffer;
     }

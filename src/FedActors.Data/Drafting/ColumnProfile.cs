@@ -62,8 +62,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         missing = rows.Length - numbers.Count;
         if (numbers.Count == 0)
             return new ColumnProfile(column.Name, "number", missing, "", "It has no value.");
-        var least = numbers.Min();
-        var most = numbers.Max();
+        var min = numbers.Min();
+        var max = numbers.Max();
         var isWhole = numbers.TrueForAll(n => n == Math.Floor(n));
         var isBinary = numbers.TrueForAll(number => number is 0 or 1);
         var mean = numbers.Average();
@@ -72,22 +72,22 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             var share = string.Create(CultureInfo.InvariantCulture, $"{100 * mean:0.#} % yes");
             return new ColumnProfile(column.Name, "yes or no", missing, share, Advise());
         }
-        var range = $"{Text(least)} to {Text(most)}, mean {Text(mean)}";
+        var range = $"{Text(min)} to {Text(max)}, mean {Text(mean)}";
         return new ColumnProfile(column.Name, isWhole ? "whole number" : "number", missing, range, Advise());
 
         string Advise()
         {
-            if (most >= Rounded)
+            if (max >= Rounded)
                 return "Such long numbers are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
-            if (least == most)
-                return SingleValue(column, Text(least), missing);
+            if (min == max)
+                return SingleValue(column, Text(min), missing);
             if (rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows))
                 return "Every row has a different value, so the column looks like a patient id.";
             if (isWhole && HospitalChecks.IsPatientName(column.Name))
                 return LikeAnId;
-            if (NumberChecks.Doubt(column, rows.Length) is { } doubt)
-                return doubt;
+            if (NumberChecks.Concern(column, rows.Length) is { } concern)
+                return concern;
             if (!column.IsText)
                 return "";
             var others = column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList();

@@ -20,8 +20,8 @@ public static class DictionaryDraft
 {
     // With fewer rows, any category can have another value for most patients.
     private const int Enough = 20;
-    private const int MostValues = 1000;
-    private const int MostDecimals = 6;
+    private const int MaxValues = 1000;
+    private const int MaxDecimals = 6;
 
     /// <summary>The entries of all columns that can have one.</summary>
     public static DataDictionary Propose(Table table)
@@ -40,7 +40,7 @@ public static class DictionaryDraft
         if (ColumnChecks.LooksLikeDates(column))
             return $"'{column.Name}' holds {ColumnChecks.DateKind(column)}s. {ColumnChecks.DateAdvice(column)}";
         var known = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
-        if (column.Words.Length > MostValues || known >= Enough && 2 * column.Words.Length > known)
+        if (column.Words.Length > MaxValues || known >= Enough && 2 * column.Words.Length > known)
             return $"'{column.Name}' has {column.Words.Length:#,0} different words, as names, ids or numbers with a "
                 + "unit have. Convert or group them in the query, or declare the column in a dictionary.";
         return null;
@@ -103,25 +103,25 @@ public static class DictionaryDraft
         {
             Missing = ListWords(column, ColumnChecks.IsMissingAmongNumbers),
         };
-        var (least, most) = column.Range(rows);
+        var (min, max) = column.Range(rows);
         var isWhole = Enumerable.Range(0, rows).Select(column.Number)
             .All(number => double.IsNaN(number) || double.IsInteger(number));
-        if (isWhole && least >= 0 && most <= 1)
+        if (isWhole && min >= 0 && max <= 1)
             return entry with { Type = ColumnType.Boolean };
         entry = entry with { Step = isWhole ? 1 : FindLastDecimal(column, rows) };
-        if (!double.IsFinite(most - least))
+        if (!double.IsFinite(max - min))
             return entry;
-        var width = Math.Max(most > least ? most - least : Math.Abs(most), 1e-12);
+        var width = Math.Max(max > min ? max - min : Math.Abs(max), 1e-12);
         var power = (int)Math.Floor(Math.Log10(width / 2));
         if (isWhole)
             power = Math.Max(0, power);
-        var low = Math.Floor(least / Scale(1, power));
-        var high = Math.Max(low + 1, Math.Ceiling(most / Scale(1, power)));
+        var low = Math.Floor(min / Scale(1, power));
+        var high = Math.Max(low + 1, Math.Ceiling(max / Scale(1, power)));
         return entry with
         {
             // A quotient can be rounded to the wrong side.
-            Minimum = Math.Min(least, Scale(low, power)),
-            Maximum = Math.Max(most, Scale(high, power)),
+            Minimum = Math.Min(min, Scale(low, power)),
+            Maximum = Math.Max(max, Scale(high, power)),
             Step = entry.Step ?? Scale(1, (int)Math.Floor(Math.Log10(width / 1000))),
         };
     }
@@ -129,7 +129,7 @@ public static class DictionaryDraft
     // Null if the values have more decimals than a measurement. A rounding error, as in 5.6999998, is no decimal.
     private static double? FindLastDecimal(Column column, int rows)
     {
-        foreach (var decimals in Enumerable.Range(0, MostDecimals + 1))
+        foreach (var decimals in Enumerable.Range(0, MaxDecimals + 1))
         {
             var step = Scale(1, -decimals);
             if (HasDecimals(column, rows, new StepGrid(step), decimals))

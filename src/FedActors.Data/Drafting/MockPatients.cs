@@ -9,7 +9,7 @@ namespace FedActors.Data.Drafting;
 public static class MockPatients
 {
     private const int ColumnsOfPattern = 3;
-    private const double UsualWidth = 100;
+    private const double DefaultWidth = 100;
     private const double MissingShare = 0.05;
 
     /// <summary>The names of the columns, then the cells of each patient. Each call gives the same ones.</summary>
@@ -51,8 +51,8 @@ public static class MockPatients
 
     private static double DrawNumber(DeclaredColumn column, SplitMix64 random)
     {
-        var low = column.Minimum ?? column.Maximum - UsualWidth ?? 0;
-        var high = column.Maximum ?? low + UsualWidth;
+        var low = column.Minimum ?? column.Maximum - DefaultWidth ?? 0;
+        var high = column.Maximum ?? low + DefaultWidth;
         var number = low + (high - low) * (random.NextUniform() + random.NextUniform()) / 2;
         var digits = column.Step % 1 == 0 ? 0 : Math.Clamp(3 - (int)Math.Log10(high - low), 0, 15);
         return Math.Clamp(Math.Round(number, digits), low, high);

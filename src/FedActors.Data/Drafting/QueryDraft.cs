@@ -9,7 +9,7 @@ namespace FedActors.Data.Drafting;
 public sealed partial record QueryDraft(string From, Table Table)
 {
     // A column with fewer different values does not identify patients, whatever its name is.
-    private const int MostVisits = 100;
+    private const int MaxVisits = 100;
 
     // If several columns have such a name, the first name wins.
     private static readonly string[] Hospitals =
@@ -72,7 +72,7 @@ public sealed partial record QueryDraft(string From, Table Table)
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
         var free = Table.Columns.Where(column => column != hospital && !Others.Contains(column.Name)).ToList();
         return Patients.Select(Table.Find).FirstOrDefault(column => column is not null)
-            ?? free.Find(one => HospitalChecks.IsPatientName(one.Name) && CountValues(one) > Table.Rows / MostVisits)
+            ?? free.Find(one => HospitalChecks.IsPatientName(one.Name) && CountValues(one) > Table.Rows / MaxVisits)
             ?? free.Find(one => !one.HadPoints && HospitalChecks.TellsPatients(one, Table, rows) is not null);
     }
 

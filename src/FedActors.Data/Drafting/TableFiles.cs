@@ -21,7 +21,7 @@ public static partial class TableFiles
             .Select(folder => folder + Path.DirectorySeparatorChar).ToList();
         var files = all.Where(file => !NoTable().IsMatch(Path.GetFileName(file)))
             .Where(file => !results.Exists(folder => file.StartsWith(folder, StringComparison.Ordinal)))
-            .Order(StringComparer.Ordinal).ToLookup(PatientQuery.IsCsv);
+            .Order(StringComparer.Ordinal).ToLookup(PatientSqlQuery.IsCsv);
         // A file with an unknown ending counts as CSV, unless it lies beside JSON or Parquet files. There it is
         // probably a README.
         var isCsv = !files.Contains(false) || files[true].Any(HasCsvEnding);
@@ -50,7 +50,7 @@ public static partial class TableFiles
     /// <summary>The SQL that names the files after FROM.</summary>
     public static string WriteFrom(IReadOnlyList<string> files)
     {
-        if (files.Count > 1 && files.All(PatientQuery.IsCsv))
+        if (files.Count > 1 && files.All(PatientSqlQuery.IsCsv))
             return WriteReading(files, marks: []);
         return WriteNames(files);
     }
@@ -62,7 +62,7 @@ public static partial class TableFiles
         List<string> arguments = [WriteNames(files)];
         if (marks.Count > 0)
             arguments.Add($"nullstr = {WriteMarks(marks)}");
-        return $"{PatientQuery.ReaderOf(files[0])}({string.Join(", ", arguments.Concat(options))})";
+        return $"{PatientSqlQuery.ReaderOf(files[0])}({string.Join(", ", arguments.Concat(options))})";
     }
 
     /// <summary>The value of <c>nullstr</c>. Without the empty text, empty cells would make words of a column of

@@ -20,7 +20,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         if (target is null)
             throw Ask("Which column is the outcome?",
                 $"Give --target COLUMN. Columns with few values: {List(HasFewValues)}. "
-                    + $"For a survival model, also give --time COLUMN. Possible times: {List(InputDoubts.MayBeTime)}.");
+                    + $"For a survival model, also give --time COLUMN. Possible times: {List(SuspiciousInputs.MayBeTime)}.");
         var parts = table.Find(target) is null ? target.Split('=', 2) : [target];
         var entry = Require(parts[0], "--target");
         var column = table.Find(entry.Name)!;
@@ -42,7 +42,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         return new(new TargetPlan { Column = entry.Name, Kind = outcome }, condition);
 
         string List(Func<DeclaredColumn, bool> isWanted) =>
-            ShortList.Of([.. draft.Entries.Where(isWanted).Select(one => one.Name).DefaultIfEmpty("none")], 30);
+            TruncatedList.Of([.. draft.Entries.Where(isWanted).Select(one => one.Name).DefaultIfEmpty("none")], 30);
 
         DeclaredColumn Require(string name, string option) => draft.Find(name)
             ?? throw new FaultException(new Fault(DataFaults.UnknownColumn,
@@ -55,7 +55,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
     private static string? WriteCondition(Column column, int rows, DeclaredColumn entry, string? value, bool hasTime)
     {
         var values = DictionaryDraft.ProposeCategory(column, rows).Values;
-        var choices = $"Give --target {entry.Name}=VALUE. The values are: {ShortList.Of(values)}.";
+        var choices = $"Give --target {entry.Name}=VALUE. The values are: {TruncatedList.Of(values)}.";
         if (values.Length < 2)
             throw Ask($"'{entry.Name}' has the same value for all patients.",
                 ColumnChecks.TickAdvice(entry.Name, values));

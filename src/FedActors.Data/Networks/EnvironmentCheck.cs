@@ -17,12 +17,13 @@ public static class EnvironmentCheck
     public static bool HasSandbox => Sandbox.IsHere;
 
     /// <summary>Applies <see cref="EnvironmentRules"/>, and imports PyTorch and the readers of images.</summary>
-    public static async Task<EnvironmentReport> RunAsync(PythonEnvironment environment, CancellationToken stop)
+    public static async Task<EnvironmentReport> RunAsync(
+        PythonEnvironment environment, CancellationToken cancellationToken)
     {
         try
         {
             await using var worker = Start(environment, "check");
-            var reply = await GreetAsync(worker, environment, new { }, stop);
+            var reply = await GreetAsync(worker, environment, new { }, cancellationToken);
             var fault = reply.Error is { } error ? EnvironmentRules.Refuse(environment, error) : null;
             return new(fault, reply.Versions ?? "");
         }
@@ -57,11 +58,11 @@ public static class EnvironmentCheck
     /// <summary>Sends the first request. The process has had no patient, so a fault may quote it.</summary>
     /// <exception cref="FaultException">FA-4151: it gives no reply.</exception>
     internal static async Task<WorkerReply> GreetAsync(
-        WorkerProcess worker, PythonEnvironment environment, object request, CancellationToken stop)
+        WorkerProcess worker, PythonEnvironment environment, object request, CancellationToken cancellationToken)
     {
         try
         {
-            return await worker.AskAsync(request, [], [], stop);
+            return await worker.AskAsync(request, [], [], cancellationToken);
         }
         catch (WorkerException e)
         {

@@ -21,13 +21,13 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
     private WorkerProcess? _decoder;
 
     /// <exception cref="FaultException">FA-4151: the decoder does not start.</exception>
-    public async ValueTask<WorkerProcess> StartAsync(CancellationToken stop)
+    public async ValueTask<WorkerProcess> StartAsync(CancellationToken cancellationToken)
     {
         if (_decoder is { HasExited: false })
             return _decoder;
         await StopAsync();
         _decoder = EnvironmentCheck.Start(environment with { Gpus = 0 }, "images");
-        var reply = await EnvironmentCheck.GreetAsync(_decoder, environment, new { type = "ping" }, stop);
+        var reply = await EnvironmentCheck.GreetAsync(_decoder, environment, new { type = "ping" }, cancellationToken);
         if (reply.Error is null)
             return _decoder;
         await StopAsync();
@@ -36,7 +36,8 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
 
     /// <summary>The pixels of a file, or of the DICOM series in a folder; null if they cannot be read.</summary>
     /// <inheritdoc cref="StartAsync" path="/exception"/>
-    public async ValueTask<float[]?> ReadAsync(ImageColumn image, bool isMask, string name, CancellationToken stop)
+    public async ValueTask<float[]?> ReadAsync(
+        ImageColumn image, bool isMask, string name, CancellationToken cancellationToken)
     {
         var pixels = new float[image.Length];
         var error = "The file is missing, larger than 1 GB, or outside the dataset's folder.";
@@ -44,10 +45,10 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
         {
             var sizes = contents.Select(content => content.Length);
             var request = new { type = "read", shape = image.Shape, window = image.Window, mask = isMask, sizes };
-            error = await DecodeAsync(request, [.. contents], pixels, stop);
+            error = await DecodeAsync(request, [.. contents], pixels, cancellationToken);
         }
         if (error is not null && _logged.Add($"{image.Column} {error}"))
-            log($"Some rows are left out, because their file in '{image.Column}' is unreadable: {PeerText.Safe(error)}");
+            log($"Some rows are left out, because their file in '{image.Column}' is unreadable: {UntrustedText.Safe(error)}");
         return error is null ? pixels : null;
     }
 
@@ -61,14 +62,15 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
     }
 
     // Earlier files may have worn the process out. So only the crash of a new one is this file's own.
-    private async ValueTask<string?> DecodeAsync(object request, Array[] body, float[] pixels, CancellationToken stop)
+    private async ValueTask<string?> DecodeAsync(
+        object request, Array[] body, float[] pixels, CancellationToken cancellationToken)
     {
         for (var isNew = false; ; isNew = true)
         {
             try
             {
-                var decoder = await StartAsync(stop);
-                return (await decoder.AskAsync(request, body, [pixels], stop)).Error;
+                var decoder = await StartAsync(cancellationToken);
+                return (await decoder.AskAsync(request, body, [pixels], cancellationToken)).Error;
             }
             catch (WorkerException e)
             {
@@ -100,7 +102,8 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
     {
         var paths = Directory.Exists(path) ? Directory.GetFiles(path, "*", new EnumerationOptions()) : [path];
         var files = paths.Order(StringComparer.Ordinal)
-            .Select(one => new FileInfo(File.ResolveLinkTarget(one, returnFinalTarget: true)?.FullName ?? one)).ToList();
+            .Select(one => new FileInfo(File.ResolveLinkTarget(one, returnFinalTarget: true)?.FullName ?? one))
+            .ToList();
         if (files.Exists(file => file.Length == 0) || files.Sum(file => file.Length) > MaxBytes)
             return [];
         return files.ConvertAll(file => File.ReadAllBytes(file.FullName));

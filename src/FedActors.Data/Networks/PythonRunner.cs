@@ -14,7 +14,7 @@ namespace FedActors.Data.Networks;
 /// <param name="Folders">Where the patients' files lie.</param>
 public sealed record RunnerJob(NetworkDescription Network, string GraphPath, ImmutableArray<string> Folders)
 {
-    /// <summary>Whether it computes for sums with noise.</summary>
+    /// <summary>Whether it computes for noisy sums.</summary>
     public bool IsPrivate { get; init; }
 
     /// <summary>False if it only predicts.</summary>
@@ -58,30 +58,31 @@ public sealed class PythonRunner : INetworkRunner
         _freeCacheBytes = Math.Min(Memory, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) / 8;
     }
 
-    private long Memory => ProgramLimits.ChooseMemory(_environment);
+    private long Memory => ProcessLimits.ChooseMemory(_environment);
 
     /// <inheritdoc/>
-    public async ValueTask<RunnerShapes> StartAsync(CancellationToken stop)
+    public async ValueTask<RunnerShapes> StartAsync(CancellationToken cancellationToken)
     {
         if (_shapes is null)
-            await TakeTurnAsync(LoadAsync, stop);
+            await AcquireAsync(LoadAsync, cancellationToken);
         return _shapes!;
     }
 
     /// <inheritdoc/>
-    public async ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken stop)
+    public async ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken)
     {
         if (_cache.TryGetValue((file, name), out var numbers))
             return numbers;
-        await StartAsync(stop);
+        await StartAsync(cancellationToken);
         var isMask = file == _job.Network.Images.Length;
-        numbers = await TakeTurnAsync(either => _reader.ReadAsync(_job.Network.Files[file], isMask, name, either), stop);
+        numbers = await AcquireAsync(
+            either => _reader.ReadAsync(_job.Network.Files[file], isMask, name, either), cancellationToken);
         if (numbers is not null && _encoded.ElementAtOrDefault(file) is > 0 and var length)
         {
             var pixels = numbers;
             numbers = new float[length];
-            await TakeTurnAsync(LoadAsync, stop);
-            await AskAsync(new { type = "encode", image = file }, [pixels], [numbers], stop);
+            await AcquireAsync(LoadAsync, cancellationToken);
+            await AskAsync(new { type = "encode", image = file }, [pixels], [numbers], cancellationToken);
         }
         // A full cache only means decoding again.
         if (numbers is null || Interlocked.Add(ref _freeCacheBytes, -sizeof(float) * numbers.LongLength) >= 0)
@@ -91,33 +92,34 @@ public sealed class PythonRunner : INetworkRunner
 
     /// <inheritdoc/>
     public async ValueTask ComputeAsync(
-        NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken stop)
+        NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken)
     {
-        using var turn = await Turn.TakeAsync(_weightsTurn, stop);
-        await SendWeightsAsync(weights, stop);
+        using var lease = await SemaphoreLease.TakeAsync(_weightsTurn, cancellationToken);
+        await SendWeightsAsync(weights, cancellationToken);
         if (pass == NetworkPass.Gradient)
-            await AskAsync(new { type = "gradients" }, [block.Seeds, block.Values], outputs, stop);
+            await AskAsync(new { type = "gradients" }, [block.Seeds, block.Values], outputs, cancellationToken);
         else
-            await AskAsync(new { type = "predict" }, [block.Values], outputs, stop);
+            await AskAsync(new { type = "predict" }, [block.Values], outputs, cancellationToken);
     }
 
     /// <inheritdoc/>
     public async ValueTask<BatchLoss> TrainAsync(
-        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop)
+        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
+        CancellationToken cancellationToken)
     {
-        using var turn = await Turn.TakeAsync(_weightsTurn, stop);
-        await SendWeightsAsync(weights, stop);
+        using var lease = await SemaphoreLease.TakeAsync(_weightsTurn, cancellationToken);
+        await SendWeightsAsync(weights, cancellationToken);
         _sentWeights = null;
         var (name, weightDecay, proximalMu) = optimizer;
-        await AskAsync(new { type = "optimizer", name, weightDecay, proximalMu }, [], [], stop);
+        await AskAsync(new { type = "optimizer", name, weightDecay, proximalMu }, [], [], cancellationToken);
         var total = new BatchLoss(0, 0);
         await foreach (var (rows, learningRate) in batches)
         {
             var request = new { type = "step", rows = rows.Seeds.Length, learningRate };
-            var step = await AskAsync(request, [rows.Seeds, rows.Values], [], stop);
+            var step = await AskAsync(request, [rows.Seeds, rows.Values], [], cancellationToken);
             total = new BatchLoss(total.Loss + step.Loss, total.Used + step.Used);
         }
-        await AskAsync(new { type = "trained" }, [], [weights], stop);
+        await AskAsync(new { type = "trained" }, [], [weights], cancellationToken);
         return total;
     }
 
@@ -131,16 +133,16 @@ public sealed class PythonRunner : INetworkRunner
         _cache.Clear();
     }
 
-    private async ValueTask SendWeightsAsync(float[] weights, CancellationToken stop)
+    private async ValueTask SendWeightsAsync(float[] weights, CancellationToken cancellationToken)
     {
-        await TakeTurnAsync(LoadAsync, stop);
+        await AcquireAsync(LoadAsync, cancellationToken);
         if (ReferenceEquals(weights, _sentWeights))
             return;
-        await AskAsync(new { type = "weights" }, [weights], [], stop);
+        await AskAsync(new { type = "weights" }, [weights], [], cancellationToken);
         _sentWeights = weights;
     }
 
-    private async ValueTask<WorkerProcess> LoadAsync(CancellationToken stop)
+    private async ValueTask<WorkerProcess> LoadAsync(CancellationToken cancellationToken)
     {
         if (_process is { HasExited: false })
             return _process;
@@ -148,13 +150,13 @@ public sealed class PythonRunner : INetworkRunner
         if (EnvironmentRules.FindObstacle(_environment) is { } obstacle)
             throw new FaultException(obstacle);
         if (!_job.Network.Files.IsEmpty)
-            await _reader.StartAsync(stop);
+            await _reader.StartAsync(cancellationToken);
         var gpus = _environment.Gpus == 0
             ? null
-            : await GpuLock.TakeAsync(_environment.Gpus, GpuPool.FindOnThisMachine(), stop);
+            : await GpuLock.TakeAsync(_environment.Gpus, GpuPool.FindOnThisMachine(), cancellationToken);
         _process = EnvironmentCheck.Start(_environment, "runner", gpus, Path.GetFullPath(_job.GraphPath));
         var request = new { type = "load", memory = Memory, @private = _job.IsPrivate, trains = _job.Trains };
-        var reply = await EnvironmentCheck.GreetAsync(_process, _environment, request, stop);
+        var reply = await EnvironmentCheck.GreetAsync(_process, _environment, request, cancellationToken);
         // Otherwise the first block would fail, after the charge.
         if (reply.Error is null && !_job.Network.ListSizes().SequenceEqual(reply.Sizes ?? []))
             reply = reply with { Error = "Its graph has other inputs or outputs than the job describes." };
@@ -162,7 +164,7 @@ public sealed class PythonRunner : INetworkRunner
         {
             await EndProcessAsync();
             throw new FaultException(new Fault(NetworkFaults.NetworkRefused,
-                $"The runner refuses the network: {PeerText.Safe(reply.Error)}", "job.model.file",
+                $"The runner refuses the network: {UntrustedText.Safe(reply.Error)}", "job.model.file",
                 "Use a smaller network or smaller images, or export it with the hospitals' version of FedActors."));
         }
         _encoded = reply.Encoded ?? [];
@@ -174,12 +176,12 @@ public sealed class PythonRunner : INetworkRunner
         _encoded.ElementAtOrDefault(file) is > 0 and var length ? length : image.Length;
 
     private async ValueTask<WorkerReply> AskAsync(
-        object request, Array[] body, float[][] outputs, CancellationToken stop)
+        object request, Array[] body, float[][] outputs, CancellationToken cancellationToken)
     {
         try
         {
-            var reply = await TakeTurnAsync(ExchangeAsync, stop);
-            return reply.Error is { } type ? throw new WorkerException($"raised {PeerText.Safe(type)}") : reply;
+            var reply = await AcquireAsync(ExchangeAsync, cancellationToken);
+            return reply.Error is { } type ? throw new WorkerException($"raised {UntrustedText.Safe(type)}") : reply;
         }
         catch (WorkerException e)
         {
@@ -193,10 +195,11 @@ public sealed class PythonRunner : INetworkRunner
             new((_process ?? throw new WorkerException("has ended")).AskAsync(request, body, outputs, either));
     }
 
-    private async ValueTask<T> TakeTurnAsync<T>(Func<CancellationToken, ValueTask<T>> work, CancellationToken stop)
+    private async ValueTask<T> AcquireAsync<T>(
+        Func<CancellationToken, ValueTask<T>> work, CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
-        using var turn = await Turn.TakeAsync(_requestTurn, either.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using var lease = await SemaphoreLease.TakeAsync(_requestTurn, either.Token);
         _idle.Change(Timeout.Infinite, Timeout.Infinite);
         try
         {
@@ -210,8 +213,8 @@ public sealed class PythonRunner : INetworkRunner
 
     private async Task StopAsync()
     {
-        using var ofWeights = await Turn.TakeAsync(_weightsTurn, CancellationToken.None);
-        using var ofRequests = await Turn.TakeAsync(_requestTurn, CancellationToken.None);
+        using var ofWeights = await SemaphoreLease.TakeAsync(_weightsTurn, CancellationToken.None);
+        using var ofRequests = await SemaphoreLease.TakeAsync(_requestTurn, CancellationToken.None);
         await EndProcessAsync();
         await _reader.StopAsync();
     }

@@ -64,10 +64,11 @@ internal sealed class WorkerProcess : IAsyncDisposable
     /// <param name="body">Arrays of numbers, which are sent one after the other.</param>
     /// <param name="outputs">Receive the body of a reply that is no error.</param>
     /// <exception cref="WorkerException">There is no fitting reply.</exception>
-    public async Task<WorkerReply> AskAsync(object message, Array[] body, float[][] outputs, CancellationToken stop)
+    public async Task<WorkerReply> AskAsync(
+        object message, Array[] body, float[][] outputs, CancellationToken cancellationToken)
     {
-        stop.ThrowIfCancellationRequested();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        cancellationToken.ThrowIfCancellationRequested();
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(_environment.Timeout);
         await using var killing = limit.Token.Register(Kill);
         try
@@ -79,10 +80,10 @@ internal sealed class WorkerProcess : IAsyncDisposable
         catch (Exception e) when (e is IOException or JsonException)
         {
             // A process that has closed its pipes may still print its error.
-            await Task.WhenAny(LastWords, Task.Delay(ProgramLimits.Interval, CancellationToken.None));
+            await Task.WhenAny(LastWords, Task.Delay(ProcessLimits.Interval, CancellationToken.None));
             Kill();
             await _process.WaitForExitAsync(CancellationToken.None);
-            stop.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             throw new WorkerException(DescribeEnd(hasStalled: limit.IsCancellationRequested));
         }
 
@@ -156,13 +157,13 @@ internal sealed class WorkerProcess : IAsyncDisposable
 
     private async Task WatchAsync()
     {
-        var family = new ProcessFamily(_process.Id);
+        var tree = new ProcessTree(_process.Id);
         while (!_isOverLimit && !HasExited)
         {
-            _isOverLimit = ProgramLimits.Check(_environment, family.List()) is not null;
+            _isOverLimit = ProcessLimits.Check(_environment, tree.List()) is not null;
             if (_isOverLimit)
                 Kill();
-            await Task.Delay(ProgramLimits.Interval).ConfigureAwait(false);
+            await Task.Delay(ProcessLimits.Interval).ConfigureAwait(false);
         }
     }
 

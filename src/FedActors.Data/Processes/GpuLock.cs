@@ -27,7 +27,7 @@ internal sealed class GpuLock : IDisposable
     /// <summary>Waits until enough cards are free.</summary>
     /// <param name="wanted">At most the cards of the pool.</param>
     /// <param name="pool">Its folder is the same for all who share the cards.</param>
-    public static async Task<GpuLock> TakeAsync(int wanted, GpuPool pool, CancellationToken stop)
+    public static async Task<GpuLock> TakeAsync(int wanted, GpuPool pool, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -41,7 +41,7 @@ internal sealed class GpuLock : IDisposable
             if (taken.Count == wanted)
                 return locked;
             locked.Dispose();
-            await Task.Delay(TimeSpan.FromMilliseconds(250), stop);
+            await Task.Delay(TimeSpan.FromMilliseconds(250), cancellationToken);
         }
     }
 

@@ -7,11 +7,11 @@ namespace FedActors.Data.Processes;
 /// <param name="Folder">The folder of their locks.</param>
 internal sealed record GpuPool(ImmutableArray<int> Cards, string Folder)
 {
-    private const int MostCards = 64;
+    private const int MaxCards = 64;
 
     public static GpuPool FindOnThisMachine() => Find("/dev", Path.GetTempPath());
 
     /// <summary>The NVIDIA cards that have a device in this folder.</summary>
     public static GpuPool Find(string devices, string locks) => new(
-        [.. Enumerable.Range(0, MostCards).Where(card => File.Exists(Path.Combine(devices, $"nvidia{card}")))], locks);
+        [.. Enumerable.Range(0, MaxCards).Where(card => File.Exists(Path.Combine(devices, $"nvidia{card}")))], locks);
 }

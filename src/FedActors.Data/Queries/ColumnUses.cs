@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Tables.Patients;
-using static FedActors.Data.Queries.SyntaxTree;
+using static FedActors.Data.Queries.SqlSyntaxTree;
 
 namespace FedActors.Data.Queries;
 

@@ -237,15 +237,15 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         : File.OpenRead(path);
 
     // One further byte shows whether the file goes on.
-    private static (string Text, bool IsCut) FirstPart(string path, int most)
+    private static (string Text, bool IsCut) FirstPart(string path, int max)
     {
-        var bytes = Read(path, file => FirstBytes(file, most + 1)) ?? [];
-        return (Text(bytes.AsSpan(0, Math.Min(most, bytes.Length))), bytes.Length > most);
+        var bytes = Read(path, file => FirstBytes(file, max + 1)) ?? [];
+        return (Text(bytes.AsSpan(0, Math.Min(max, bytes.Length))), bytes.Length > max);
     }
 
-    private static byte[] FirstBytes(Stream file, int most)
+    private static byte[] FirstBytes(Stream file, int max)
     {
-        var bytes = new byte[most];
+        var bytes = new byte[max];
         return bytes[..file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
     }
 

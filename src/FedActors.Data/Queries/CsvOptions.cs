@@ -101,7 +101,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         if (Gives("skip", "header", "names", "column_names", "columns"))
             return;
         if (files.Where(file => file.HasOnlyHeader).Select(file => file.Name).ToList() is [_, ..] empty)
-            notes.Add($"These files have names of columns, but no patients: {ShortList.Of(empty)}. "
+            notes.Add($"These files have names of columns, but no patients: {TruncatedList.Of(empty)}. "
                 + "If the export failed, repeat it.");
         // Check the first line only if it is the header. A title or a patient may have the same word twice.
         if (files[0] is { BeginsWithPatient: false } first

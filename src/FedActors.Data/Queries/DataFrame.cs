@@ -57,7 +57,7 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
     {
         if (Columns.FirstOrDefault(one => one.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
             return null;
-        var some = ShortList.Of([.. labels.Select(one => $"{Column.NumberOf(one.Value)} = {one.Label}")]);
+        var some = TruncatedList.Of([.. labels.Select(one => $"{Column.NumberOf(one.Value)} = {one.Label}")]);
         return entry.Type switch
         {
             ColumnType.Category => $"'{entry.Name}' is a category, because each code has a label: {some}. To compute "

@@ -16,7 +16,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 {
     private const int MissingCode = -1;
     private const int Undeclared = -2;
-    private const int MostComparedWords = 100;
+    private const int MaxComparedWords = 100;
 
     /// <summary>The table with its declared columns in their declared types. Other columns stay as they are.</summary>
     /// <exception cref="FaultException">FA-2070, for each column that breaks the dictionary. FA-2079: numbers come
@@ -55,16 +55,16 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 
     private Checked CheckNumbers(Column column, DeclaredColumn declared)
     {
-        var isGap = MissingCodes.FindGaps(column, declared.Missing);
+        var isGap = MissingCodes.FindMissingValues(column, declared.Missing);
         if (column.IsText && Report(column, IsWord, "is not a number", AdviseOnWords(column), SpellNumber)
             is { } words)
             return new Checked(column, words);
         var numbers = column.IsText || !declared.Missing.IsEmpty ? Convert(column, isGap, column.Number) : column;
         numbers = SnapToSteps(numbers, declared);
-        var (least, most) = numbers.Range(table.Rows);
-        if (source.Frame is not null && (double.IsInfinity(least) || double.IsInfinity(most)))
+        var (min, max) = numbers.Range(table.Rows);
+        if (source.Frame is not null && (double.IsInfinity(min) || double.IsInfinity(max)))
             return new Checked(column, DataFrame.ReportInfinite(column.Name));
-        if (!IsOutside(least) && !IsOutside(most))
+        if (!IsOutside(min) && !IsOutside(max))
             return new Checked(numbers, null);
         var range = $"{declared.Minimum ?? double.NegativeInfinity} to {declared.Maximum ?? double.PositiveInfinity}";
         return new Checked(column, Report(column, row => IsOutside(numbers.Number(row)),
@@ -90,14 +90,14 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         if (declared.Missing.IsEmpty)
             return snapped;
         // A code such as 99.9 has the same rounding error.
-        return Convert(snapped, MissingCodes.FindGaps(snapped, declared.Missing), snapped.Number);
+        return Convert(snapped, MissingCodes.FindMissingValues(snapped, declared.Missing), snapped.Number);
     }
 
     private static string[] SpellNumber(string word) => SpellPlainly(word, Column.NumberOf);
 
     private static string[] SpellPlainly(string word, Func<string, double> read)
     {
-        var plain = LookAlikes.Simplify(word);
+        var plain = Homoglyphs.Simplify(word);
         return double.IsNaN(read(plain)) ? [] : [plain];
     }
 
@@ -114,7 +114,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 
     private Checked CheckBooleans(Column column, DeclaredColumn declared)
     {
-        var isGap = MissingCodes.FindGaps(column, declared.Missing);
+        var isGap = MissingCodes.FindMissingValues(column, declared.Missing);
         double[] answers = [.. column.Words.Select(Table.AnswerOf)];
         Func<int, double> read = column.IsText ? row => answers[column.Code(row)] : column.Number;
         var fault = Report(column, row => !isGap(row) && read(row) is not (0 or 1),
@@ -126,7 +126,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 
     private Checked CheckCategory(Column column, DeclaredColumn declared)
     {
-        var isGap = MissingCodes.FindGaps(column, declared.Missing);
+        var isGap = MissingCodes.FindMissingValues(column, declared.Missing);
         // The database reads the codes 1 and 2 as numbers, and a column with only F as false.
         Func<string, double> read = column.HadTruthValues ? ReadTruth : MissingCodes.ReadCode;
         var byNumber = declared.Values.Index().GroupBy(value => read(value.Item))
@@ -136,13 +136,13 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         int[] codes = [.. Enumerable.Range(0, table.Rows).Select(FindRow)];
         var asText = $" To keep their spelling: read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
         var fault = Report(column, row => codes[row] == Undeclared,
-            $"has other values than {ShortList.Of(declared.Values)}",
+            $"has other values than {TruncatedList.Of(declared.Values)}",
             $"Translate them in the query, or agree on further values.{(column.IsText ? "" : asText)}",
             _ => declared.Values);
         return new Checked(new Column(column.Name, codes, declared.Values) { Declared = declared.Type }, fault);
 
-        int FindWord(string word) => declared.Values.IndexOf(word) is >= 0 and var place
-            ? place
+        int FindWord(string word) => declared.Values.IndexOf(word) is >= 0 and var index
+            ? index
             : byNumber.GetValueOrDefault(MissingCodes.ReadCode(word), Undeclared);
 
         int FindRow(int row)
@@ -157,7 +157,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 
     private Checked CheckFiles(Column column, DeclaredColumn declared)
     {
-        var isGap = MissingCodes.FindGaps(column, declared.Missing);
+        var isGap = MissingCodes.FindMissingValues(column, declared.Missing);
         var names = new OrderedDictionary<string, int>();
         var codes = new int[table.Rows];
         Array.Fill(codes, MissingCode);
@@ -185,11 +185,11 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
             return null;
         var what = $"'{column.Name}' {problem} in {rows.Count:#,0} of {table.Rows:#,0} rows.";
         if (source.MayQuote)
-            what += $" The first is row {rows[0] + 1:#,0}, with '{PeerText.Safe(column.Text(rows[0])!)}'.";
-        foreach (var word in rows.Select(row => column.Text(row)!).Distinct().Take(MostComparedWords))
+            what += $" The first is row {rows[0] + 1:#,0}, with '{UntrustedText.Safe(column.Text(rows[0])!)}'.";
+        foreach (var word in rows.Select(row => column.Text(row)!).Distinct().Take(MaxComparedWords))
         {
             var allowed = expect?.Invoke(word) ?? [];
-            if (!column.IsText || LookAlikes.Find(word, allowed, source.MayQuote) is not { } alike)
+            if (!column.IsText || Homoglyphs.Find(word, allowed, source.MayQuote) is not { } alike)
                 continue;
             what += $" A value looks like an allowed one, but has {alike.Describe()}.";
             remedy = alike.Repair(column.Name, allowed, source.MayQuote) is { } repair
@@ -201,7 +201,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         {
             var counts = rows.CountBy(row => hospitals.Text(row) ?? "no hospital")
                 .Select(one => $"{one.Value:#,0} at {one.Key}");
-            what += $" Records with such a value: {ShortList.Of([.. counts])}.";
+            what += $" Records with such a value: {TruncatedList.Of([.. counts])}.";
         }
         return new Fault(AnalysisFaults.DictionaryBroken, what, source.Where,
             $"{remedy} If a value means unknown, make it NULL, or declare it in the dictionary: missing = [CODE].");
@@ -210,7 +210,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private Fault ReportAbsent(string column)
     {
         var what = $"The dictionary declares '{column}', but the query returns no such column.";
-        var alike = table.Columns.Select(other => LookAlikes.Find(other.Name, [column], source.MayQuote))
+        var alike = table.Columns.Select(other => Homoglyphs.Find(other.Name, [column], source.MayQuote))
             .FirstOrDefault(one => one is not null);
         if (alike is not null)
             what += $" A column's name looks the same, but has {alike.Describe()}.";

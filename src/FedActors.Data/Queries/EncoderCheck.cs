@@ -59,17 +59,17 @@ public sealed partial class EncoderCheck(Table table)
         if (rows.Count == 0)
             return null;
         var names = new EncodedColumns(encoder, [.. columns.Select(column => column.Name)]).NameColumns();
-        var need = $"The numbers in {names} must come from the encoder \"{PeerText.Safe(encoder)}\".";
+        var need = $"The numbers in {names} must come from the encoder \"{UntrustedText.Safe(encoder)}\".";
         if (mark is null)
             return new Fault(AnalysisFaults.EncoderDiffers,
                 $"{need} But the table has no column '{EncodedColumns.Mark}', which says where they came from.",
                 source.Where,
                 $"Keep the column '{EncodedColumns.Mark}' that 'fedactors-images encode' writes, or encode the images "
                     + "again. If you are sure of the encoder and its options, name it in the query: "
-                    + $"SELECT *, {Sql.Text(PeerText.Safe(encoder))} AS {EncodedColumns.Mark}.");
+                    + $"SELECT *, {Sql.Text(UntrustedText.Safe(encoder))} AS {EncodedColumns.Mark}.");
         var what = $"{need} But '{mark.Name}' does not name it in {rows.Count:#,0} of {table.Rows:#,0} rows.";
         if (source.MayQuote)
-            what += $" The first is row {rows[0] + 1:#,0}, with \"{PeerText.Safe(mark.Text(rows[0]) ?? "")}\".";
+            what += $" The first is row {rows[0] + 1:#,0}, with \"{UntrustedText.Safe(mark.Text(rows[0]) ?? "")}\".";
         return new Fault(AnalysisFaults.EncoderDiffers, what, source.Where,
             "Encode these images again, with that encoder and its options. For 'fedactors-images encode', give the "
                 + "ONNX file with this SHA-256 as --model, unless it is the default one, and copy the options.");

@@ -91,7 +91,7 @@ internal sealed partial class FileQuery
         var isMentioned = Regex.IsMatch(code, word + @"(?!\w)");
         var isUsedAsTable = Regex.IsMatch(code, word + @"""?\s*[.\[)]");
         var allFiles = SqlLiterals.Token().Matches(_sql).SelectMany(token => token.Groups["file"].Captures);
-        var isUnique = allFiles.Count(other => SyntaxTree.Same(GetShortName(other.Value), name)) == 1;
+        var isUnique = allFiles.Count(other => SqlSyntaxTree.Same(GetShortName(other.Value), name)) == 1;
         var isFree = isUnique && !isMentioned;
         return isFree || isUsedAsTable ? name : file;
     }

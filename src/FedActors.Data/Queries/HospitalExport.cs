@@ -33,7 +33,7 @@ public static class HospitalExport
         SqlStatements.Run(database, $"COPY patients TO {Sql.Text(path)} (FORMAT parquet)");
     }
 
-    private static void Append(DuckDBAppender table, List<Field> fields, Records records, bool isHeldOut)
+    private static void Append(DuckDBAppender table, List<Field> fields, PatientRecords records, bool isHeldOut)
     {
         foreach (var row in records.Rows)
         {

@@ -6,7 +6,7 @@
 
 using System.Text.Json.Nodes;
 using FedActors.Tables.Patients;
-using static FedActors.Data.Queries.SyntaxTree;
+using static FedActors.Data.Queries.SqlSyntaxTree;
 
 namespace FedActors.Data.Queries;
 
@@ -102,15 +102,15 @@ internal sealed class PatientIds
     {
         var outputs = _select.Outputs();
         var whole = column.Split('.')[0];
-        var place = outputs.FindIndex(output => Same(output, column) || Same(output, whole));
-        if (place < 0)
+        var index = outputs.FindIndex(output => Same(output, column) || Same(output, whole));
+        if (index < 0)
             // A PIVOT has no list. It passes its columns on, as a star does.
             return (_select["select_list"] is null ? [new JsonObject()]
                     : _select.Selected().Where(item => item.Text("type") == "STAR"))
                 .Select(star => SourceIn(star!, column)).FirstOrDefault(term => term is not null);
         AreListed = true;
-        var item = _select.Selected()[place]!;
-        var field = column[outputs[place].Length..];
+        var item = _select.Selected()[index]!;
+        var field = column[outputs[index].Length..];
         // After a full join, coalesce takes the id from the side that has a row.
         var term = TermOf(item.Text("type") == "OPERATOR_COALESCE" ? item["children"]![0]! : item);
         return term.Column is { } only ? QueryTerm.Of(only + field) : term with { Shape = term.Shape + field };

@@ -51,7 +51,7 @@ public sealed record PatientSource(string Query, string Where)
     public DataFrame? Frame { get; init; }
 
     /// <summary>Texts for a report.</summary>
-    public DataStory Story { get; init; } = DataStory.None;
+    public DataDescription Story { get; init; } = DataDescription.None;
 
     // The connection can contain a password.
     public override string ToString() => Where;

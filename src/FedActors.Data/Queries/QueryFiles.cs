@@ -122,7 +122,7 @@ internal static class QueryFiles
         {
             if (reference.UserOptions is not { } options)
                 continue;
-            var files = ShortList.Of([.. reference.Paths.Select(path => Path.GetFileName(path))]);
+            var files = TruncatedList.Of([.. reference.Paths.Select(path => Path.GetFileName(path))]);
             dates.Check(reference.Reader, reference.Arguments + options, SqlLiterals.ListOptionNames(options), files);
         }
     }

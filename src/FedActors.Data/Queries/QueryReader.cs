@@ -30,9 +30,10 @@ internal static class QueryReader
     /// rounded.</param>
     /// <param name="source">Limits the size of the result, and is named in faults.</param>
     /// <exception cref="FaultException">FA-20nn: a column cannot be used, or the result is too large.</exception>
-    public static Table Read(DbCommand query, Func<string, bool> isName, PatientSource source, CancellationToken stop)
+    public static Table Read(
+        DbCommand query, Func<string, bool> isName, PatientSource source, CancellationToken cancellationToken)
     {
-        if (query is DuckDBCommand files && ReadColumns(files, isName, source, stop) is { } table)
+        if (query is DuckDBCommand files && ReadColumns(files, isName, source, cancellationToken) is { } table)
             return table;
         using var rows = query.ExecuteReader();
         var columns = ReadersOf(
@@ -58,7 +59,7 @@ internal static class QueryReader
             }
             if ((++count & 0xFFF) != 0)
                 continue;
-            stop.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             CheckSize(columns, count, source);
         }
         return TableOf(columns, count);
@@ -97,7 +98,7 @@ internal static class QueryReader
     // The driver for files also gives thousands of values at once. With single values, reading a large file takes
     // almost twice as long. Null if a column has a rare type.
     private static Table? ReadColumns(DuckDBCommand query, Func<string, bool> isName, PatientSource source,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         using var parts = query.ExecuteArrowStream();
         var types = parts.Schema.FieldsList.Select(field => (field.Name, TypeOf(field.DataType))).ToList();
@@ -107,11 +108,11 @@ internal static class QueryReader
         var count = 0;
         // The database reads on while these rows are stored.
         using var ready = new BlockingCollection<RecordBatch>(PartsAhead);
-        using var failed = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var failed = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var reading = Task.Run(ReadAll, CancellationToken.None);
         try
         {
-            foreach (var part in ready.GetConsumingEnumerable(stop))
+            foreach (var part in ready.GetConsumingEnumerable(cancellationToken))
             {
                 for (var i = 0; i < columns.Length; i++)
                     columns[i].Add(part.Column(i));
@@ -176,7 +177,7 @@ internal static class QueryReader
                 + "such lines out, write read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
         Reader[] readers = [.. columns.Select((column, field) =>
         {
-            var name = Letters.HasLooseAccents(column.Name) ? Letters.Joined(column.Name) : column.Name;
+            var name = UnicodeLetters.HasLooseAccents(column.Name) ? UnicodeLetters.Joined(column.Name) : column.Name;
             return typeNow is null
                 ? ReaderOf(name, column.Type, isName, where)
                 : new MixedReader(name, () => ReaderOf(name, typeNow(field), isName, where),
@@ -208,7 +209,7 @@ internal static class QueryReader
                     where, "Read it as text, under its name in the file: read_csv('FILE', types = {'COLUMN': "
                         + "'VARCHAR'}). If another program wrote 7 as 7.0, this is enough: COLUMN::BIGINT."));
         // Images are often named by a number.
-        if (SyntaxTree.Same(name, PatientSource.FileColumn) && code is TypeCode.Int32 or TypeCode.Int64)
+        if (SqlSyntaxTree.Same(name, PatientSource.FileColumn) && code is TypeCode.Int32 or TypeCode.Int64)
             return new WordReader(name);
         if (IsDate(type))
             return new WordReader(name, holdsDates: true);
@@ -469,8 +470,8 @@ internal static class QueryReader
                 _padded.Add(_rows.Count);
             word = word.Trim();
             // The same letter can have two spellings in Unicode.
-            if (Letters.HasLooseAccents(word))
-                word = _joined.TryGetValue(word, out var known) ? known : _joined[word] = Letters.Joined(word);
+            if (UnicodeLetters.HasLooseAccents(word))
+                word = _joined.TryGetValue(word, out var known) ? known : _joined[word] = UnicodeLetters.Joined(word);
             if (word.Length == 0)
             {
                 _rows.Add(-1);

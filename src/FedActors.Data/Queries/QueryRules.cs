@@ -1,8 +1,8 @@
 //  Which queries keep patients apart
 //      Differential privacy limits what one patient changes. So with a privacy ledger, a patient must decide only about
 //      the patient's own rows.
-//  Refused:  parts of the query that can use the rows of other patients (MixingSearch.cs), and a column whose meaning a
-//            few values decide for all rows.
+//  Refused: parts of the query that can use the rows of other patients (CrossRowDependencySearch.cs), and a column
+//            whose meaning a few values decide for all rows.
 //  Not seen: views, and joins of two different tables that combine different patients. docs/data.md says so.
 
 using System.Text.RegularExpressions;
@@ -47,7 +47,7 @@ internal static partial class QueryRules
                 source.Where,
                 "Write one SELECT in standard SQL. Write AS before each new name, put unusual names in double quotes, "
                     + "and use functions instead of special operators."));
-        if (MixingSearch.Find(tree, AggregatesOf(connection, aggregates ?? [])) is { } found)
+        if (CrossRowDependencySearch.Find(tree, AggregatesOf(connection, aggregates ?? [])) is { } found)
             throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
                 $"The query has {found}. With it, one patient can change the row of another, and the privacy ledger "
                     + "charges too little.", source.Where,
@@ -117,9 +117,9 @@ internal static partial class QueryRules
 
         bool HasFewOthers(Regex kind)
         {
-            bool[] isUsual = [.. column.Words.Select(word => kind.IsMatch(word))];
-            var others = Rows().Where(row => !isUsual[column.Code(row)]);
-            return Rows().Count(row => isUsual[column.Code(row)]) > Few
+            bool[] isDefault = [.. column.Words.Select(word => kind.IsMatch(word))];
+            var others = Rows().Where(row => !isDefault[column.Code(row)]);
+            return Rows().Count(row => isDefault[column.Code(row)]) > Few
                 && (AreFew(others) || AreFew(others.Concat(column.PaddedRows)));
         }
     }

@@ -54,7 +54,7 @@ internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
             [.. terms.SelectMany(term => term.Columns)]);
     }
 
-    public bool Equals(QueryTerm? other) => SyntaxTree.Same(ToString(), $"{other}");
+    public bool Equals(QueryTerm? other) => SqlSyntaxTree.Same(ToString(), $"{other}");
 
     public override int GetHashCode() => ToString().GetHashCode(StringComparison.OrdinalIgnoreCase);
 

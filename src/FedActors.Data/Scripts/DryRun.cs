@@ -17,37 +17,39 @@ internal static class DryRun
 
     /// <summary>Does nothing if the job has passed before.</summary>
     /// <exception cref="HospitalFailedException">FA-4050: the script has ended or stalled before fa.init.</exception>
-    public static async Task RunAsync(ScriptJob job, ScriptSite site, ScriptFaults faults, CancellationToken stop)
+    public static async Task RunAsync(
+        ScriptJob job, ScriptWorkspace workspace, ScriptFaults faults, CancellationToken cancellationToken)
     {
-        var passed = Path.Combine(site.Folder, PassedFile);
+        var passed = Path.Combine(workspace.Folder, PassedFile);
         if (File.Exists(passed))
             return;
-        var empty = site with { Folder = Path.Combine(site.Folder, Folder) };
+        var empty = workspace with { Folder = Path.Combine(workspace.Folder, Folder) };
         await WorkFolder.EndProcessesAsync(empty.Folder);
-        await Leftovers.RenewAsync(empty.Folder);
+        await FileCleanup.RenewAsync(empty.Folder);
         try
         {
-            if (await StartAsync(job, empty, stop) is { } end)
+            if (await StartAsync(job, empty, cancellationToken) is { } end)
                 throw new HospitalFailedException(faults.DescribeFailedStart(end, empty.Folder));
         }
         finally
         {
-            await Leftovers.DeleteAsync(empty.Folder);
+            await FileCleanup.DeleteAsync(empty.Folder);
         }
         File.WriteAllBytes(passed, []);
     }
 
     // Returns how the script has failed; null if it has not.
-    private static async Task<string?> StartAsync(ScriptJob job, ScriptSite site, CancellationToken stop)
+    private static async Task<string?> StartAsync(
+        ScriptJob job, ScriptWorkspace workspace, CancellationToken cancellationToken)
     {
-        using var line = new ScriptLine(site.Folder);
-        var process = await ScriptProcess.StartAsync(job, site, stop);
-        var watch = new ProgressWatch(site.Environment.Timeout);
+        using var channel = new ScriptChannel(workspace.Folder);
+        var process = await ScriptProcess.StartAsync(job, workspace, cancellationToken);
+        var watch = new ProgressWatchdog(workspace.Environment.Timeout);
         try
         {
-            while (!line.HasGreeted && !process.HasExited && !watch.HasStalled)
-                await line.ChangedAsync(stop);
-            if (line.HasGreeted)
+            while (!channel.HasGreeted && !process.HasExited && !watch.HasStalled)
+                await channel.ChangedAsync(cancellationToken);
+            if (channel.HasGreeted)
                 return null;
             if (process.BrokenLimit is not null)
                 return "exceeded the limits of its environment";

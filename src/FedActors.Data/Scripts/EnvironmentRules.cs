@@ -29,6 +29,6 @@ public static class EnvironmentRules
         PythonEnvironment environment, string reason,
         string fix = "Install PyTorch 2, NumPy, Pillow, pydicom and nibabel there, or name another Python.") =>
         new(NetworkFaults.EnvironmentUnfit,
-            $"The Python environment '{environment.Name}' cannot run the job. {PeerText.Safe(reason)}",
+            $"The Python environment '{environment.Name}' cannot run the job. {UntrustedText.Safe(reason)}",
             environment.Where, fix);
 }

@@ -32,9 +32,9 @@ internal static class EvaluatedWeights
     /// <summary>Null if the returned weights are the sent ones, apart from rounding.</summary>
     public static Fault? CheckReturned(ModelLayout layout, ReadOnlySpan<byte> sent, ReadOnlySpan<byte> returned)
     {
-        if (FindChange(layout.Element, sent, returned) is not { } place)
+        if (FindChange(layout.Element, sent, returned) is not { } index)
             return null;
-        var tensor = layout.Tensors.Last(one => one.Offset <= place);
+        var tensor = layout.Tensors.Last(one => one.Offset <= index);
         return new Fault(DataFaults.TrainerTestsAnotherModel,
             $"The script changed '{tensor.Name}' in a task that only tests. So its "
                 + "predictions and metrics may belong to another model than the job's.",

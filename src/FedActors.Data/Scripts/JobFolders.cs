@@ -46,7 +46,7 @@ internal static class JobFolders
     /// <summary>Replaces a folder with a new trainer's folder that has only the lasting files of another one.</summary>
     public static async Task CopyAsync(string trainer, string copy)
     {
-        await Leftovers.RenewAsync(copy);
+        await FileCleanup.RenewAsync(copy);
         var jobs = Directory.CreateDirectory(Path.Combine(trainer, Jobs));
         var below = new EnumerationOptions
         {

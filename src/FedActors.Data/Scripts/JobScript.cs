@@ -11,27 +11,28 @@ internal sealed class JobScript(ScriptTrainer trainer, RunningScripts turns) : I
     private readonly Lock _gate = new();
     private Task _work = Task.CompletedTask;
 
-    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
-        trainer.PrepareAsync(job, stop);
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
+        trainer.PrepareAsync(job, cancellationToken);
 
-    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    public async ValueTask<TrainingResult> TrainAsync(
+        TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
         TrainingResult result = default;
-        await TakeTurnAsync(async either => result = await trainer.TrainAsync(task, update, either), stop);
+        await AcquireAsync(async either => result = await trainer.TrainAsync(task, update, either), cancellationToken);
         return result;
     }
 
-    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken)
     {
         Predictions predictions = default!;
-        await TakeTurnAsync(async either => predictions = await trainer.PredictAsync(model, either), stop);
+        await AcquireAsync(async either => predictions = await trainer.PredictAsync(model, either), cancellationToken);
         return predictions;
     }
 
-    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken)
     {
         Predictions predictions = default!;
-        await TakeTurnAsync(async either => predictions = await trainer.ValidateAsync(model, either), stop);
+        await AcquireAsync(async either => predictions = await trainer.ValidateAsync(model, either), cancellationToken);
         return predictions;
     }
 
@@ -53,14 +54,14 @@ internal sealed class JobScript(ScriptTrainer trainer, RunningScripts turns) : I
     }
 
     // The thread pool does the work. So the turn ends even if the caller is an actor that stops.
-    private Task TakeTurnAsync(Func<CancellationToken, Task> work, CancellationToken stop)
+    private Task AcquireAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         lock (_gate)
             return _work = Task.Run(RunAsync, CancellationToken.None);
 
         async Task RunAsync()
         {
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
             either.Token.ThrowIfCancellationRequested();
             await turns.RunAsync(trainer, () => work(either.Token));
         }

@@ -24,8 +24,8 @@ public sealed class PatientFolder
 {
     private const string TableFile = "patients.csv";
 
-    private readonly Records _train;
-    private readonly Records _validation;
+    private readonly PatientRecords _train;
+    private readonly PatientRecords _validation;
     private readonly PatientSource _source;
     private ImmutableArray<string> _shuffledColumns = [];
 
@@ -34,9 +34,10 @@ public sealed class PatientFolder
     /// <param name="source">Its folders contain the files that the table names.</param>
     /// <param name="validation">The validation patients, of the same table; null for none.</param>
     /// <exception cref="FaultException">FA-2005: the name of a file leaves the folder.</exception>
-    public PatientFolder(Records train, Records heldOut, PatientSource source, Records? validation = null)
+    public PatientFolder(
+        PatientRecords train, PatientRecords heldOut, PatientSource source, PatientRecords? validation = null)
     {
-        _validation = validation ?? new Records(train.Table, [], []);
+        _validation = validation ?? new PatientRecords(train.Table, [], []);
         _train = train;
         HeldOut = heldOut;
         _source = source;
@@ -47,7 +48,8 @@ public sealed class PatientFolder
     /// as training patients, because most scripts fail without any. <see cref="EvaluatedWeights"/> refuses a script
     /// that learns from them.</summary>
     public static PatientFolder Create(
-        ITableModel job, Records train, Records heldOut, PatientSource source, Records? validation = null)
+        ITableModel job, PatientRecords train, PatientRecords heldOut, PatientSource source,
+        PatientRecords? validation = null)
     {
         var withheld = job.WithheldColumns.Select(train.Table.Find).OfType<Column>();
         var table = train.Table with { Columns = train.Table.Columns.RemoveRange(withheld) };
@@ -70,7 +72,7 @@ public sealed class PatientFolder
     internal int TrainedRows => _train.Rows.Length;
 
     /// <summary>The rows to evaluate on.</summary>
-    internal Records HeldOut { get; }
+    internal PatientRecords HeldOut { get; }
 
     /// <summary>The patients of a task that trains or validates. The validation patients are its held-out rows.
     /// </summary>
@@ -81,7 +83,7 @@ public sealed class PatientFolder
 
     /// <summary>Keeps the patients that have the job's target. The new folder looks for their files again.</summary>
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
-    public PatientFolder SelectUsable(ModelFacts model)
+    public PatientFolder SelectUsable(ModelMetadata model)
     {
         var design = model.Design;
         if (TableRules.FindMissing(design.ListColumns(), _train.Table) is { } fault)
@@ -93,11 +95,12 @@ public sealed class PatientFolder
     internal PatientFolder WithAllRows()
     {
         int[] rows = [.. Enumerable.Range(0, _train.Table.Rows)];
-        return new PatientFolder(new Records(_train.Table, rows, rows), new Records(_train.Table, [], []), _source);
+        return new PatientFolder(
+            new PatientRecords(_train.Table, rows, rows), new PatientRecords(_train.Table, [], []), _source);
     }
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
-    internal string? WithoutTarget(ModelFacts model) =>
+    internal string? WithoutTarget(ModelMetadata model) =>
         ColumnChecks.WithoutTarget(model.Design.Target, _train.Table, MayQuote);
 
     /// <summary>The same patients, but with these columns permuted among the training rows.</summary>
@@ -150,7 +153,7 @@ public sealed class PatientFolder
         WriteRows(_train, shuffledRows: permutation, firstPatient: 1, heldOutFlag: "0");
         WriteRows(HeldOut, shuffledRows: HeldOut.Rows, firstPatient: _train.Count + 1, heldOutFlag: "1");
 
-        void WriteRows(Records records, int[] shuffledRows, int firstPatient, string heldOutFlag)
+        void WriteRows(PatientRecords records, int[] shuffledRows, int firstPatient, string heldOutFlag)
         {
             foreach (var (index, patient) in records.Patients.Index())
             {

@@ -6,8 +6,8 @@
 
 namespace FedActors.Data.Scripts;
 
-/// <summary>Keeps the number of living scripts within <see cref="HospitalPrograms.ProgramsAtOnce"/>.</summary>
-internal sealed class RunningScripts(HospitalPrograms settings)
+/// <summary>Keeps the number of living scripts within <see cref="RunnerOptions.ProgramsAtOnce"/>.</summary>
+internal sealed class RunningScripts(RunnerOptions settings)
 {
     private readonly Lock _gate = new();
     private readonly List<Running> _working = [];

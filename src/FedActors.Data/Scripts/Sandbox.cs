@@ -75,12 +75,12 @@ internal static class Sandbox
             line.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device));
         // Files in these folders would use memory that no process maps.
         if (SizesFolders.Value)
-            line.AddRange(["--size", $"{ProgramLimits.ChooseMemory(environment)}"]);
+            line.AddRange(["--size", $"{ProcessLimits.ChooseMemory(environment)}"]);
         line.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. folders]);
         foreach (var path in PlacesOf(environment.Python).Append(PythonEnvironment.Modules).Concat(environment.Reads))
             line.AddRange(["--ro-bind", path, path]);
         line.AddRange(["--remount-ro", "/"]);
-        string[] limited = [.. ProgramLimits.LimitProcesses(environment), .. command];
+        string[] limited = [.. ProcessLimits.LimitProcesses(environment), .. command];
         return FiltersCalls.Value ? AddFilter(line, limited, filterFile) : [.. line, "--", .. limited];
     }
 

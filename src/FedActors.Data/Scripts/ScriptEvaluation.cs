@@ -16,7 +16,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Data.Scripts;
 
 /// <summary>Checks a script's test of a model against the job and the held-out rows.</summary>
-internal sealed class ScriptEvaluation(ScriptJob job, Records heldOut)
+internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
 {
     // A script may compute in 16 bits.
     private const double SumSlack = 0.02;
@@ -38,7 +38,7 @@ internal sealed class ScriptEvaluation(ScriptJob job, Records heldOut)
     public Predictions Read(Stream? predictions, Stream? metrics)
     {
         var pairs = ReadTensors(predictions, 2L * _rows * _outputs, "predictions and outcomes");
-        var sent = ReadTensors(metrics, 4L * Metric.MostDeclared * (_rows + 1), "values of metrics");
+        var sent = ReadTensors(metrics, 4L * Metric.MaxDeclared * (_rows + 1), "values of metrics");
         var all = ReadPairs(pairs);
         var lost = FindLostPatients(all);
         var values = job.Metrics.Select(one => ListValues(one, sent.GetValueOrDefault(one.Name), lost)).ToList();
@@ -76,12 +76,12 @@ internal sealed class ScriptEvaluation(ScriptJob job, Records heldOut)
         return [.. (sent ?? []).Where((_, patient) => !lost.Contains(patient))];
     }
 
-    private Dictionary<string, double[]> ReadTensors(Stream? file, long mostNumbers, string content)
+    private Dictionary<string, double[]> ReadTensors(Stream? file, long maxNumbers, string content)
     {
         if (file is null)
             return [];
         var layout = Safetensors.Open(file).Layout;
-        if (layout.Length > mostNumbers)
+        if (layout.Length > maxNumbers)
             throw new FormatException(
                 $"There are {layout.Length:#,0} {content}, but only {_rows:#,0} rows have held_out = 1.");
         if (layout.Element != ElementType.Float64)

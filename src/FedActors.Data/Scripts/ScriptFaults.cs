@@ -6,12 +6,12 @@ namespace FedActors.Data.Scripts;
 
 /// <summary>The faults of a training script.</summary>
 /// <param name="mayQuote">Whether the patients are the author's own, as in a simulation.</param>
-internal sealed class ScriptFaults(ScriptSite site, bool mayQuote)
+internal sealed class ScriptFaults(ScriptWorkspace workspace, bool mayQuote)
 {
     /// <summary>The place of all these faults.</summary>
     public const string Where = "job.model.run";
 
-    // A whole fault must fit into a PeerText.
+    // A whole fault must fit into a UntrustedText.
     private const int MaxQuoted = 1400;
 
     /// <summary>The fault of a dry run, for the job's author.</summary>
@@ -39,7 +39,7 @@ internal sealed class ScriptFaults(ScriptSite site, bool mayQuote)
     }
 
     public Fault DescribeUnusableFolder(Exception cause) => new(DataFaults.TrainerFolderUnusable,
-        $"The folder of the script cannot be used: {cause.Message}", site.Folder,
+        $"The folder of the script cannot be used: {cause.Message}", workspace.Folder,
         "Check the space on the disk and the rights of the node's user.");
 
     public Fault DescribeUnfitResult(Exception cause)
@@ -56,14 +56,15 @@ internal sealed class ScriptFaults(ScriptSite site, bool mayQuote)
     public Fault DescribeEarlyEnd(ScriptProcess process)
     {
         var what = $"The script {process.End} before it had a result.";
-        return new(DataFaults.TrainerFailed, mayQuote ? $"{what} {QuoteOutput(site.Folder)}" : what, Where, ReadLog);
+        return new(
+            DataFaults.TrainerFailed, mayQuote ? $"{what} {QuoteOutput(workspace.Folder)}" : what, Where, ReadLog);
     }
 
     public Fault DescribeStandstill() => new(DataFaults.TrainerHangs,
-        $"The script made no progress for {site.Environment.Timeout.TotalSeconds:0} s.", Where,
+        $"The script made no progress for {workspace.Environment.Timeout.TotalSeconds:0} s.", Where,
         $"{ReadLog} If its steps take longer, raise the environment's timeout.");
 
-    private string ReadLog => $"Read the script's output: {Path.Combine(site.Folder, ScriptProcess.LogFile)}.";
+    private string ReadLog => $"Read the script's output: {Path.Combine(workspace.Folder, ScriptProcess.LogFile)}.";
 
     // One line, with the end of the output. The lines with which Python underlines code make no sense in it.
     private static string QuoteOutput(string folder)
@@ -75,6 +76,6 @@ internal sealed class ScriptFaults(ScriptSite site, bool mayQuote)
         // The beginning has the author's own lines, and the end has the error.
         if (text.Length > MaxQuoted)
             text = $"{text[..(MaxQuoted / 2)]} ... {text[^(MaxQuoted / 2)..]}";
-        return text.Length == 0 ? "It printed nothing." : $"Its output: {PeerText.Safe(text)}";
+        return text.Length == 0 ? "It printed nothing." : $"Its output: {UntrustedText.Safe(text)}";
     }
 }

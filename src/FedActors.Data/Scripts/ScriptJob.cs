@@ -14,7 +14,7 @@ namespace FedActors.Data.Scripts;
 /// <param name="Metrics">The metrics that the script may report.</param>
 /// <param name="Files">The script's files.</param>
 internal sealed record ScriptJob(
-    string Name, Digest Hash, string Folder, ModelFacts Model, ImmutableArray<Metric> Metrics,
+    string Name, Digest Hash, string Folder, ModelMetadata Model, ImmutableArray<Metric> Metrics,
     ImmutableArray<AttachedFile> Files)
 {
     public TrainingScript Script => Model.Script!;

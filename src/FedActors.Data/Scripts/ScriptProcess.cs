@@ -26,8 +26,8 @@ internal sealed class ScriptProcess
 
     private const string Variable = "FEDACTORS_TRAINER";
     private const string RecordFile = "process";
-    private const long LongestLog = 10_000_000;                                 // bytes
-    private static readonly TimeSpan LookAtLog = TimeSpan.FromSeconds(2);
+    private const long MaxLogLength = 10_000_000;                                 // bytes
+    private static readonly TimeSpan CheckLog = TimeSpan.FromSeconds(2);
 
     // exec keeps the number of the process, so that the record is right from the first moment. With the highest
     // score, the kernel ends the script before the node if the machine has no memory left.
@@ -72,25 +72,29 @@ internal sealed class ScriptProcess
 
     /// <summary>Starts a job's script in a new copy of its files, as soon as it has its GPUs.</summary>
     /// <exception cref="IOException">A file cannot be copied.</exception>
-    public static async Task<ScriptProcess> StartAsync(ScriptJob job, ScriptSite site, CancellationToken stop)
+    public static async Task<ScriptProcess> StartAsync(
+        ScriptJob job, ScriptWorkspace workspace, CancellationToken cancellationToken)
     {
         foreach (var name in (string[])[.. Writable, Tasks, Scratch, job.Folder])
-            Directory.CreateDirectory(Path.Combine(site.Folder, name));
-        await CopyFilesAsync(job, site);
-        var environment = site.Environment with { Python = site.Environment.FindPython() ?? site.Environment.Python };
-        var gpus = environment.Gpus == 0 ? null : await GpuLock.TakeAsync(environment.Gpus, site.Gpus, stop);
-        return Start(job, environment, site.Folder, gpus);
+            Directory.CreateDirectory(Path.Combine(workspace.Folder, name));
+        await CopyFilesAsync(job, workspace);
+        var environment =
+            workspace.Environment with { Python = workspace.Environment.FindPython() ?? workspace.Environment.Python };
+        var gpus = environment.Gpus == 0
+            ? null
+            : await GpuLock.TakeAsync(environment.Gpus, workspace.Gpus, cancellationToken);
+        return Start(job, environment, workspace.Folder, gpus);
     }
 
-    private static async Task CopyFilesAsync(ScriptJob job, ScriptSite site)
+    private static async Task CopyFilesAsync(ScriptJob job, ScriptWorkspace workspace)
     {
-        var folder = Path.Combine(site.Folder, Copy);
-        await Leftovers.RenewAsync(folder);
+        var folder = Path.Combine(workspace.Folder, Copy);
+        await FileCleanup.RenewAsync(folder);
         foreach (var file in job.Files)
         {
             var copy = new FileInfo(Path.Combine(folder, ScriptFiles.PathOf(file)));
             copy.Directory!.Create();
-            var content = site.ReadFile(file) ?? throw new IOException($"'{file.Name}' is missing or damaged.");
+            var content = workspace.ReadFile(file) ?? throw new IOException($"'{file.Name}' is missing or damaged.");
             await File.WriteAllBytesAsync(copy.FullName, content);
         }
     }
@@ -162,7 +166,7 @@ internal sealed class ScriptProcess
     /// <summary>The end of what scripts in a folder have printed. It can contain values of patients.</summary>
     public static string ReadOutput(string folder)
     {
-        using var log = ProgramOutput.Open(Path.Combine(folder, LogFile));
+        using var log = UntrustedFiles.Open(Path.Combine(folder, LogFile));
         if (log is null)
             return "";
         var end = new byte[Math.Min(log.Length, 1 << 16)];
@@ -178,14 +182,14 @@ internal sealed class ScriptProcess
             try
             {
                 var log = new FileInfo(Path.Combine(_folder, LogFile));
-                if (log.Exists && log.Length > LongestLog)
+                if (log.Exists && log.Length > MaxLogLength)
                     File.WriteAllText(log.FullName, "Older lines were removed.\n");
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 // The folder was deleted, or the disk is full. Look again later.
             }
-            await Task.Delay(LookAtLog);
+            await Task.Delay(CheckLog);
         }
     }
 
@@ -209,14 +213,14 @@ internal sealed class ScriptProcess
 
     private async Task WatchAsync(PythonEnvironment environment)
     {
-        var family = new ProcessFamily(_process.Id);
+        var tree = new ProcessTree(_process.Id);
         while (BrokenLimit is null)
         {
-            await Task.Delay(ProgramLimits.Interval);
+            await Task.Delay(ProcessLimits.Interval);
             if (_process.HasExited)
                 return;
-            var processes = family.List();
-            BrokenLimit = ProgramLimits.Check(environment, processes);
+            var processes = tree.List();
+            BrokenLimit = ProcessLimits.Check(environment, processes);
             if (BrokenLimit is not null)
                 processes.ForEach(process => ChildProcess.Kill(process.Id));
         }

@@ -5,14 +5,14 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Data.Scripts;
 
 /// <summary>The process of a job's script, and the line to it.</summary>
-internal sealed class ScriptSession(ScriptSite site, ScriptFaults faults)
+internal sealed class ScriptSession(ScriptWorkspace workspace, ScriptFaults faults)
 {
     // A script that is asked to end may still save its own files.
-    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ShutdownMessage = TimeSpan.FromSeconds(2);
 
     private const string UnknownTask = "another";
 
-    private ScriptLine? _line;
+    private ScriptChannel? _channel;
     private ScriptProcess? _process;
     private string? _openTask;                                                  // the process works on this task
     private Task _ending = Task.CompletedTask;
@@ -22,35 +22,35 @@ internal sealed class ScriptSession(ScriptSite site, ScriptFaults faults)
     /// </summary>
     public bool WasRestarted => File.Exists(RestartedFile);
 
-    private string TrainedFile => Path.Combine(site.Folder, "trained");
+    private string TrainedFile => Path.Combine(workspace.Folder, "trained");
 
-    private string RestartedFile => Path.Combine(site.Folder, "restarted");
+    private string RestartedFile => Path.Combine(workspace.Folder, "restarted");
 
     /// <summary>Takes over the process that an earlier node has started, if there is one.</summary>
     /// <param name="task">The next task. The process may already work on it.</param>
     public void Adopt(TaskFiles task)
     {
-        if (_process is not null || ScriptProcess.Find(site.Folder) is not { } abandoned)
+        if (_process is not null || ScriptProcess.Find(workspace.Folder) is not { } abandoned)
             return;
         _process = abandoned;
         _openTask = task.IsThere ? task.Id : UnknownTask;
-        abandoned.Watch(site.Environment);
+        abandoned.Watch(workspace.Environment);
     }
 
     /// <summary>Gives a task to the script, and waits for the result.</summary>
     /// <param name="data">The folder with the patients.</param>
     /// <exception cref="FaultException">The script ended, or made no progress.</exception>
-    public async Task WorkAsync(ScriptTask task, string data, TaskFiles files, CancellationToken stop)
+    public async Task WorkAsync(ScriptTask task, string data, TaskFiles files, CancellationToken cancellationToken)
     {
         if (!files.IsThere)
             files.Write(task);
-        Directory.CreateDirectory(Path.Combine(site.Folder, ScriptProcess.Results));
-        var line = _line ??= new ScriptLine(site.Folder);
-        var process = await ProvideProcessAsync(task.Job, files, stop);
+        Directory.CreateDirectory(Path.Combine(workspace.Folder, ScriptProcess.Results));
+        var channel = _channel ??= new ScriptChannel(workspace.Folder);
+        var process = await ProvideProcessAsync(task.Job, files, cancellationToken);
         _openTask = files.Id;
-        line.Give(files.Id, task.CreateMessage(files.Id, data));
+        channel.Give(files.Id, task.CreateMessage(files.Id, data));
         await files.DeleteOthersAsync();                                      // takes time, so the program begins first
-        await FollowAsync(line, process, files, task.Progress, stop);
+        await FollowAsync(channel, process, files, task.Progress, cancellationToken);
     }
 
     /// <summary>Tells the script that the node has read the result of its task.</summary>
@@ -58,7 +58,7 @@ internal sealed class ScriptSession(ScriptSite site, ScriptFaults faults)
     {
         if (task.Kind == TaskKind.Training)
             File.WriteAllBytes(TrainedFile, []);
-        _line?.Commit(id);
+        _channel?.Commit(id);
         _openTask = null;
     }
 
@@ -67,8 +67,8 @@ internal sealed class ScriptSession(ScriptSite site, ScriptFaults faults)
     {
         if (Interlocked.Exchange(ref _process, null) is not { } process)
             return;
-        _line?.Stop(reason);
-        _ending = process.EndAsync(Farewell);
+        _channel?.Stop(reason);
+        _ending = process.EndAsync(ShutdownMessage);
     }
 
     /// <summary>As <see cref="BeginStop"/>, and waits for the script's end.</summary>
@@ -90,7 +90,7 @@ internal sealed class ScriptSession(ScriptSite site, ScriptFaults faults)
     /// </summary>
     public async Task ClearAsync(string reason)
     {
-        _process ??= ScriptProcess.Find(site.Folder);
+        _process ??= ScriptProcess.Find(workspace.Folder);
         await StopAsync(reason);
         await _cleaning;
     }
@@ -100,10 +100,11 @@ internal sealed class ScriptSession(ScriptSite site, ScriptFaults faults)
     {
         await StopAsync(reason);
         await _cleaning;
-        Interlocked.Exchange(ref _line, null)?.Dispose();
+        Interlocked.Exchange(ref _channel, null)?.Dispose();
     }
 
-    private async Task<ScriptProcess> ProvideProcessAsync(ScriptJob job, TaskFiles task, CancellationToken stop)
+    private async Task<ScriptProcess> ProvideProcessAsync(
+        ScriptJob job, TaskFiles task, CancellationToken cancellationToken)
     {
         await _ending;
         var hasNoOtherTask = _openTask is null || _openTask == task.Id;
@@ -113,23 +114,24 @@ internal sealed class ScriptSession(ScriptSite site, ScriptFaults faults)
         await task.DeleteOthersAsync();
         if (File.Exists(TrainedFile))
             File.WriteAllBytes(RestartedFile, []);
-        _cleaning = Task.WhenAll(_cleaning, Leftovers.RenewAsync(Path.Combine(site.Folder, ScriptProcess.Results)),
-            Leftovers.RenewAsync(Path.Combine(site.Folder, ScriptProcess.Scratch)));
-        return _process = await ScriptProcess.StartAsync(job, site, stop);
+        _cleaning =
+            Task.WhenAll(_cleaning, FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.Results)),
+            FileCleanup.RenewAsync(Path.Combine(workspace.Folder, ScriptProcess.Scratch)));
+        return _process = await ScriptProcess.StartAsync(job, workspace, cancellationToken);
     }
 
     private async Task FollowAsync(
-        ScriptLine line, ScriptProcess process, TaskFiles files, IProgress<StepProgress>? observer,
-        CancellationToken stop)
+        ScriptChannel channel, ScriptProcess process, TaskFiles files, IProgress<StepProgress>? observer,
+        CancellationToken cancellationToken)
     {
-        var watch = new ProgressWatch(site.Environment.Timeout);
+        var watch = new ProgressWatchdog(workspace.Environment.Timeout);
         while (!files.IsDone)
         {
             var hasExited = process.HasExited;                                  // before the next look at the result
-            await line.ChangedAsync(stop);
+            await channel.ChangedAsync(cancellationToken);
             if (hasExited && !files.IsDone)
                 throw new FaultException(process.BrokenLimit ?? faults.DescribeEarlyEnd(process));
-            var progress = line.Progress;
+            var progress = channel.Progress;
             if (progress is { Done: { } done, Total: { } total })
                 observer?.Report(new StepProgress(done, total));
             if (progress is not null)

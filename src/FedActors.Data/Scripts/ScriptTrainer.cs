@@ -12,23 +12,23 @@ namespace FedActors.Data.Scripts;
 public sealed class ScriptTrainer : ITrainer
 {
     private readonly PatientFolder _all;
-    private readonly ScriptSite _site;
+    private readonly ScriptWorkspace _workspace;
     private PatientFolder _patients;                                            // those of the job
     private ScriptJob? _job;
     private bool _hasPassedControl;
 
-    public ScriptTrainer(ScriptSite site, PatientFolder patients)
+    public ScriptTrainer(ScriptWorkspace workspace, PatientFolder patients)
     {
         _all = patients;
         _patients = patients;
-        _site = site with { Folder = Path.GetFullPath(site.Folder) };
-        Tasks = new TaskRunner(_site, new ScriptFaults(_site, patients.MayQuote));
+        _workspace = workspace with { Folder = Path.GetFullPath(workspace.Folder) };
+        Tasks = new TaskRunner(_workspace, new ScriptFaults(_workspace, patients.MayQuote));
     }
 
     /// <summary>The full path of the folder where the script works.</summary>
-    internal string Folder => _site.Folder;
+    internal string Folder => _workspace.Folder;
 
-    internal bool UsesGpus => _site.Environment.Gpus > 0;
+    internal bool UsesGpus => _workspace.Environment.Gpus > 0;
 
     internal TaskRunner Tasks { get; }
 
@@ -43,22 +43,24 @@ public sealed class ScriptTrainer : ITrainer
     }
 
     /// <inheritdoc />
-    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) => new(Prepare(job));
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) => new(Prepare(job));
 
     private Readiness Prepare(ITableModel job)
     {
         _job = ScriptJob.From(job);
         Tasks.ForgetPatients();
-        if ((EnvironmentRules.FindObstacle(_site.Environment, _site.Gpus) ?? SelectPatients(_job)) is { } fault)
+        if ((EnvironmentRules.FindObstacle(_workspace.Environment, _workspace.Gpus) ?? SelectPatients(_job))
+            is { } fault)
             return new Readiness(fault, 0);
         // A simulation says this once for all hospitals.
         if (!_all.MayQuote && _all.Trained > 0 && _all.WithoutTarget(_job.Model) is { } note)
-            _site.Log(note);
+            _workspace.Log(note);
         return new Readiness(null, _patients.Trained);
     }
 
     /// <inheritdoc />
-    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    public async ValueTask<TrainingResult> TrainAsync(
+        TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
         var job = ScriptJob.From(task.Job);
         if (HasNobody())
@@ -72,7 +74,7 @@ public sealed class ScriptTrainer : ITrainer
             Progress = task.Progress,
             Validates = true,
         };
-        var result = await Tasks.RunAsync(training, ChoosePatients(training), ReadUpdate, stop);
+        var result = await Tasks.RunAsync(training, ChoosePatients(training), ReadUpdate, cancellationToken);
         return result with { WasRestarted = Tasks.WasRestarted };
 
         TrainingResult ReadUpdate(TaskFiles files) =>
@@ -80,30 +82,31 @@ public sealed class ScriptTrainer : ITrainer
     }
 
     /// <inheritdoc />
-    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken)
     {
         if (HasNobody())
             return new ScriptEvaluation(Job, _patients.HeldOut).Read(null, null);
-        var test = await EvaluateAsync(PlanEvaluation(model), stop);
+        var test = await EvaluateAsync(PlanEvaluation(model), cancellationToken);
         return test.Predictions;
     }
 
     /// <inheritdoc />
-    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken)
     {
         var task = PlanEvaluation(model) with { Validates = true };
         var validation = ChoosePatients(task).HeldOut;
         // Most scripts fail without held-out rows.
         if (HasNobody() || validation.Count == 0)
             return new ScriptEvaluation(Job, validation).Read(null, null);
-        var test = await EvaluateAsync(task, stop);
+        var test = await EvaluateAsync(task, cancellationToken);
         return test.Predictions;
     }
 
     /// <summary>Tests a model, and asks the script for pictures of held-out patients. Only a simulation calls this.
     /// </summary>
-    public Task<DrawnEvaluation> EvaluateAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-        EvaluateAsync(PlanEvaluation(model) with { WantsPictures = true }, stop);
+    public Task<EvaluationWithPictures> EvaluateAndDrawAsync(
+        ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
+        EvaluateAsync(PlanEvaluation(model) with { WantsPictures = true }, cancellationToken);
 
     /// <summary>Ends the script until there is a task again. Deletes its patients, tasks and results.</summary>
     public Task RestAsync() => Tasks.RestAsync();
@@ -112,7 +115,7 @@ public sealed class ScriptTrainer : ITrainer
     public ValueTask DisposeAsync() => Tasks.DisposeAsync();
 
     /// <summary>A new trainer with the same patients, which works in another folder.</summary>
-    internal ScriptTrainer CopyTo(string folder) => new(_site with { Folder = folder, HasDryRun = false }, _all);
+    internal ScriptTrainer CopyTo(string folder) => new(_workspace with { Folder = folder, HasDryRun = false }, _all);
 
     // No refusal may depend on the patients that the job selects.
     private Fault? SelectPatients(ScriptJob job)
@@ -126,7 +129,7 @@ public sealed class ScriptTrainer : ITrainer
             return e.Faults[0];
         }
         if (_patients.Files.DescribeMissing() is { } missing)
-            _site.Log(missing);
+            _workspace.Log(missing);
         return FindMissingFiles();
     }
 
@@ -142,23 +145,24 @@ public sealed class ScriptTrainer : ITrainer
 
     private ScriptTask PlanEvaluation(ReadOnlyMemory<byte> model) => new(Job, TaskKind.Test, Round: 0, Seed: 0, model);
 
-    private async Task<DrawnEvaluation> EvaluateAsync(ScriptTask task, CancellationToken stop)
+    private async Task<EvaluationWithPictures> EvaluateAsync(ScriptTask task, CancellationToken cancellationToken)
     {
         if (_hasPassedControl)
-            return await RunEvaluationAsync(task, stop);
+            return await RunEvaluationAsync(task, cancellationToken);
         var control =
-            await RunEvaluationAsync(task with { Kind = TaskKind.Control, Seed = 1, WantsPictures = false }, stop);
-        var test = await RunEvaluationAsync(task, stop);
+            await RunEvaluationAsync(
+                task with { Kind = TaskKind.Control, Seed = 1, WantsPictures = false }, cancellationToken);
+        var test = await RunEvaluationAsync(task, cancellationToken);
         if (EvaluatedWeights.CheckControl(test.Predictions, control.Predictions) is { } difference)
             throw Tasks.Fail(task, difference);
         _hasPassedControl = true;
         return test;
     }
 
-    private Task<DrawnEvaluation> RunEvaluationAsync(ScriptTask task, CancellationToken stop) =>
-        Tasks.RunAsync(task, ChoosePatients(task), files => ReadEvaluation(task, files), stop);
+    private Task<EvaluationWithPictures> RunEvaluationAsync(ScriptTask task, CancellationToken cancellationToken) =>
+        Tasks.RunAsync(task, ChoosePatients(task), files => ReadEvaluation(task, files), cancellationToken);
 
-    private DrawnEvaluation ReadEvaluation(ScriptTask task, TaskFiles files)
+    private EvaluationWithPictures ReadEvaluation(ScriptTask task, TaskFiles files)
     {
         var predictions = files.ReadPredictions(task.Job, ChoosePatients(task));
         if (EvaluatedWeights.HasFigures(predictions))
@@ -168,6 +172,6 @@ public sealed class ScriptTrainer : ITrainer
             if (EvaluatedWeights.CheckReturned(layout, task.Model.Span, returned) is { } change)
                 throw new FaultException(change);
         }
-        return new DrawnEvaluation(predictions, task.WantsPictures ? files.ReadImages() : []);
+        return new EvaluationWithPictures(predictions, task.WantsPictures ? files.ReadImages() : []);
     }
 }

@@ -28,7 +28,7 @@ internal sealed record TaskFiles(string Root, string Id)
     private const string Measured = ".metrics.safetensors";
     private const string Images = ".images.json";
     private const string Done = ".json";
-    private const int MostImageBytes = 32 << 20;
+    private const int MaxImageBytes = 32 << 20;
 
     /// <summary>The task's folder.</summary>
     private string Folder => Path.Combine(Root, ScriptProcess.Tasks, Id);
@@ -86,8 +86,8 @@ internal sealed record TaskFiles(string Root, string Id)
         if (!File.Exists(ResultOf(Images)))
             return [];
         using var file = Open(Images);
-        if (file.Length > MostImageBytes)
-            throw new FormatException($"The pictures take more than {MostImageBytes >> 20} MB.");
+        if (file.Length > MaxImageBytes)
+            throw new FormatException($"The pictures take more than {MaxImageBytes >> 20} MB.");
         var images = JsonSerializer.Deserialize<ScriptPicture?[]>(file, JsonSerializerOptions.Web) ?? [];
         if (!Array.TrueForAll(images, image => image is { Image: [] or [0x89, (byte)'P', (byte)'N', (byte)'G', ..] }))
             throw new FormatException("A picture is not a PNG file.");
@@ -112,7 +112,7 @@ internal sealed record TaskFiles(string Root, string Id)
             if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)
                 File.Delete(ResultOf(ending));
         }
-        await Leftovers.DeleteAsync(Folder);
+        await FileCleanup.DeleteAsync(Folder);
     }
 
     /// <summary>Deletes older tasks. A test keeps the round's training, because the hub may repeat the round.</summary>
@@ -138,7 +138,7 @@ internal sealed record TaskFiles(string Root, string Id)
     private string ResultOf(string ending) => Path.Combine(Root, ScriptProcess.Results, Id + ending);
 
     private FileStream Open(string ending) =>
-        ProgramOutput.Open(ResultOf(ending)) ?? throw new FormatException($"The result has no file ID{ending}.");
+        UntrustedFiles.Open(ResultOf(ending)) ?? throw new FormatException($"The result has no file ID{ending}.");
 
     // Piece by piece, so that each number comes from memory once.
     private static bool Subtract<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>

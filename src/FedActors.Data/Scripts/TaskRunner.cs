@@ -17,7 +17,7 @@ namespace FedActors.Data.Scripts;
 /// <summary>Lets a script do one task at a time, and cleans its folder between tasks.</summary>
 internal sealed class TaskRunner : IAsyncDisposable
 {
-    private readonly ScriptSite _site;
+    private readonly ScriptWorkspace _workspace;
     private readonly ScriptFaults _faults;
     private readonly ScriptSession _session;
     private readonly PatientTables _tables;
@@ -26,14 +26,14 @@ internal sealed class TaskRunner : IAsyncDisposable
     private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
     private readonly CancellationTokenSource _closing = new();
 
-    public TaskRunner(ScriptSite site, ScriptFaults faults)
+    public TaskRunner(ScriptWorkspace workspace, ScriptFaults faults)
     {
-        _site = site;
+        _workspace = workspace;
         _faults = faults;
-        _session = new ScriptSession(site, faults);
-        _tables = new PatientTables(site.Folder);
-        _idle = site.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
-        _unused = site.Clock.CreateTimer(_ => _ = RestAsync(), null, FindTimeToKeepPatients(), Never);
+        _session = new ScriptSession(workspace, faults);
+        _tables = new PatientTables(workspace.Folder);
+        _idle = workspace.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
+        _unused = workspace.Clock.CreateTimer(_ => _ = RestAsync(), null, FindTimeToKeepPatients(), Never);
     }
 
     private static TimeSpan Never => Timeout.InfiniteTimeSpan;
@@ -44,17 +44,17 @@ internal sealed class TaskRunner : IAsyncDisposable
     /// <summary>Does a task, unless it is done already, and reads the script's result.</summary>
     /// <exception cref="HospitalFailedException">The task has failed, or the folder cannot be used.</exception>
     public async Task<T> RunAsync<T>(
-        ScriptTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
+        ScriptTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
-        using var turn = await Turn.TakeAsync(_turn, either.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using var lease = await SemaphoreLease.TakeAsync(_turn, either.Token);
         _idle.Change(Never, Never);
         _unused.Change(Never, Never);
         try
         {
-            Directory.CreateDirectory(_site.Folder);
-            if (_site.HasDryRun)
-                await DryRun.RunAsync(task.Job, _site, _faults, either.Token);
+            Directory.CreateDirectory(_workspace.Folder);
+            if (_workspace.HasDryRun)
+                await DryRun.RunAsync(task.Job, _workspace, _faults, either.Token);
             return await TryTwiceAsync(task, () => TryAsync(task, patients, read, either.Token));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -64,7 +64,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         finally
         {
             // The hub may repeat the round, or begin the next one. If no task follows, stop the script.
-            _idle.Change(_site.Environment.Timeout, Never);
+            _idle.Change(_workspace.Environment.Timeout, Never);
             _unused.Change(WorkFolder.PatientsKeptFor, Never);
         }
     }
@@ -72,7 +72,7 @@ internal sealed class TaskRunner : IAsyncDisposable
     /// <summary>Logs the cause of a task's failure, and returns what the job's author may learn of it.</summary>
     public HospitalFailedException Fail(ScriptTask task, Fault cause)
     {
-        _site.Log($"{cause}");
+        _workspace.Log($"{cause}");
         return new HospitalFailedException(_faults.DescribeForAuthor(cause, task));
     }
 
@@ -89,7 +89,7 @@ internal sealed class TaskRunner : IAsyncDisposable
     {
         await _closing.CancelAsync();
         // A running task could start another script.
-        using var turn = await Turn.TakeAsync(_turn, CancellationToken.None);
+        using var lease = await SemaphoreLease.TakeAsync(_turn, CancellationToken.None);
         await _idle.DisposeAsync();
         await _unused.DisposeAsync();
         await _session.CloseAsync("The node stops.");
@@ -104,7 +104,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         catch (FaultException e)
         {
             _closing.Token.ThrowIfCancellationRequested();
-            _site.Log(e.Message);
+            _workspace.Log(e.Message);
         }
         try
         {
@@ -117,20 +117,20 @@ internal sealed class TaskRunner : IAsyncDisposable
     }
 
     private async Task<T> TryAsync<T>(
-        ScriptTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
+        ScriptTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken cancellationToken)
     {
         var table = _tables.Find(task) ?? await WriteTableAsync(task, patients);
-        JobFolders.Use(_site.Folder, task.Job.Folder, _site.Clock.GetUtcNow());
-        var files = new TaskFiles(_site.Folder, task.ComputeId(table.Hash));
+        JobFolders.Use(_workspace.Folder, task.Job.Folder, _workspace.Clock.GetUtcNow());
+        var files = new TaskFiles(_workspace.Folder, task.ComputeId(table.Hash));
         _session.Adopt(files);
         try
         {
             if (!files.IsDone)
-                await _session.WorkAsync(task, table.Folder, files, stop);
+                await _session.WorkAsync(task, table.Folder, files, cancellationToken);
             var result = read(files);
             _session.Commit(task, files.Id);
             // The next job may need the GPU. But a control and its test need the same process.
-            if (_site.Environment.Gpus > 0 && task.Kind != TaskKind.Control)
+            if (_workspace.Environment.Gpus > 0 && task.Kind != TaskKind.Control)
                 _session.BeginStop("The task is done.");
             return result;
         }
@@ -171,26 +171,26 @@ internal sealed class TaskRunner : IAsyncDisposable
     {
         await _session.ClearAsync("The job has no further task.");
         _tables.Forget();
-        await WorkFolder.DeletePatientsAsync(_site.Folder);
+        await WorkFolder.DeletePatientsAsync(_workspace.Folder);
     }
 
     private async Task CleanAsync(Func<Task> clean)
     {
-        using var turn = await Turn.TakeAsync(_turn, CancellationToken.None);
+        using var lease = await SemaphoreLease.TakeAsync(_turn, CancellationToken.None);
         try
         {
             await clean();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _site.Log($"{_faults.DescribeUnusableFolder(e)}");
+            _workspace.Log($"{_faults.DescribeUnusableFolder(e)}");
         }
     }
 
     // The last task may be older than the node. The hub gets an hour to offer its round again.
     private TimeSpan FindTimeToKeepPatients()
     {
-        var lastTask = Directory.GetLastWriteTimeUtc(Path.Combine(_site.Folder, ScriptProcess.Tasks));
+        var lastTask = Directory.GetLastWriteTimeUtc(Path.Combine(_workspace.Folder, ScriptProcess.Tasks));
         var left = lastTask + WorkFolder.PatientsKeptFor - DateTime.UtcNow;
         return TimeSpan.FromHours(Math.Clamp(left.TotalHours, 1, WorkFolder.PatientsKeptFor.TotalHours));
     }

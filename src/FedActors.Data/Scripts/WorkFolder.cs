@@ -51,9 +51,9 @@ internal static class WorkFolder
             ScriptProcess.Data, ScriptProcess.TestData, ScriptProcess.Tasks, ScriptProcess.Scratch, ScriptProcess.Copy,
         ];
         foreach (var name in names)
-            await Leftovers.DeleteAsync(Path.Combine(folder, name));
-        await Leftovers.RenewAsync(Path.Combine(folder, ScriptProcess.Results));
-        await Leftovers.RenewAsync(Path.Combine(folder, ScriptProcess.Lines));
+            await FileCleanup.DeleteAsync(Path.Combine(folder, name));
+        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.Results));
+        await FileCleanup.RenewAsync(Path.Combine(folder, ScriptProcess.Lines));
         File.Delete(Path.Combine(folder, PatientsNameFile));
     }
 

@@ -64,6 +64,6 @@ public static class DictionarySection
             Step = ReadOptional("step", 1 / Largest),
         };
 
-        double? ReadOptional(string key, double least) => entry.Has(key) ? entry.Number(key, least, Largest) : null;
+        double? ReadOptional(string key, double min) => entry.Has(key) ? entry.Number(key, min, Largest) : null;
     }
 }

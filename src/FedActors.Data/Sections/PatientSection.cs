@@ -25,7 +25,7 @@ public static class PatientSection
             data.Report(InputFaults.MissingKey, $"The database '{database}' needs a connection.", "connection-file",
                 "Name a file with the connection string, for example: Host=db;Database=omop;Username=reader.");
         var words = data.Section("words");
-        var story = new DataStory(
+        var description = new DataDescription(
             data.Text("title", ""), words.Text("positive", ""), words.Text("plural", ""), words.Text("case", ""),
             data.Text("attribution", ""), data.Text("files-from", ""));
         words.Done();
@@ -35,7 +35,7 @@ public static class PatientSection
             Connection = connection.Length == 0 ? "" : TextOf(data, "connection-file", Path.Combine(own, connection)),
             Folders = folder is null ? [own] : [folder, own],
             Sha256 = Sums(data.Section("sha256")),
-            Story = story,
+            Story = description,
             MemoryMegabytes = (int)data.Integer("memory", 64, 1 << 20, 4096),
             TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
                 TimeSpan.FromMinutes(10)),

@@ -12,7 +12,7 @@ namespace FedActors.Hospital.Agent;
 public sealed record ClockRecord
 {
     /// <summary>The running time after which the node believes its own clock.</summary>
-    public static readonly TimeSpan Probation = TimeSpan.FromDays(30);
+    public static readonly TimeSpan ProbationPeriod = TimeSpan.FromDays(30);
 
     /// <summary>What the node's clock has shown.</summary>
     /// <param name="Age">The node's running time since then. No change of the clock affects it.</param>
@@ -34,7 +34,7 @@ public sealed record ClockRecord
     {
         if (IsWrong)
             return DateTimeOffset.UnixEpoch;
-        var proven = Readings.Where(reading => reading.Age >= Probation).Select(reading => reading.At);
+        var proven = Readings.Where(reading => reading.Age >= ProbationPeriod).Select(reading => reading.At);
         return Earlier(now, proven.Append(Agreed).Max());
     }
 
@@ -58,7 +58,7 @@ public sealed record ClockRecord
             .Select(reading => reading with { Age = reading.Age + elapsed }).ToList();
         if (readings.Count == 0 || readings[^1].At.UtcDateTime.Date < now.UtcDateTime.Date)
             readings.Add(new ClockReading(now, TimeSpan.Zero));
-        var lastProven = readings.FindLastIndex(reading => reading.Age >= Probation);
+        var lastProven = readings.FindLastIndex(reading => reading.Age >= ProbationPeriod);
         return this with { Readings = [.. readings.Skip(lastProven)] };
     }
 

@@ -17,8 +17,9 @@ public sealed class HospitalAgent : JournalingActor
 {
     private readonly HospitalSite _site;
     private readonly List<IActorRef> _workers = [];                             // they get the hub's messages
-    private SitePrivacy? _privacy;                                              // the rules that the machine has
-    private StudyBook? _book;                                                   // the book that the machine has
+    // the rules that the machine has
+    private HospitalPrivacyOptions? _privacy;
+    private StudyLog? _studyLog;                                                   // the study log that the machine has
 
     /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
     /// snapshots.</param>
@@ -39,7 +40,7 @@ public sealed class HospitalAgent : JournalingActor
     {
         if (message is Terminated stopped)
             _workers.Remove(stopped.ActorRef);
-        if (message is Backlog.Receipt receipt)
+        if (message is MailboxBackpressure.Receipt receipt)
             _ = ConfirmAsync(receipt, [.. _workers]);
         else
             base.OnCommand(message);
@@ -49,11 +50,11 @@ public sealed class HospitalAgent : JournalingActor
     // The agent checks both before every message, and wraps the message in a notice of each change.
     protected override object AddNews(object input)
     {
-        var book = _site.Studies?.Book.Read();
-        if (book is not null && !ReferenceEquals(book, _book))
+        var studyLog = _site.Studies?.StudyLog.Read();
+        if (studyLog is not null && !ReferenceEquals(studyLog, _studyLog))
         {
-            _book = book;
-            input = new HospitalMachine.BookChanged(book, input);
+            _studyLog = studyLog;
+            input = new HospitalMachine.StudyLogChanged(studyLog, input);
         }
         var privacy = _site.ReadPrivacy?.Invoke();
         if (privacy is not null && !ReferenceEquals(privacy, _privacy))
@@ -85,7 +86,7 @@ public sealed class HospitalAgent : JournalingActor
 
     // Backpressure: confirms that the workers have handled all messages so far.
     // An actor answers Identify after all earlier messages, and also if it has stopped.
-    private static async Task ConfirmAsync(Backlog.Receipt receipt, IActorRef[] workers)
+    private static async Task ConfirmAsync(MailboxBackpressure.Receipt receipt, IActorRef[] workers)
     {
         var question = new Identify(null);
         await Task.WhenAll(workers.Select(worker => worker.Ask<ActorIdentity>(question, CancellationToken.None)));

@@ -17,8 +17,8 @@ namespace FedActors.Hospital.Agent;
 /// hospitals' privacy ledgers, which let it witness a rollback.
 /// <para>
 /// After a restart, the hospital needs a new key exchange, and then catches up on the rounds that it has missed. It
-/// answers nothing about a study or a job until its <see cref="RecordKeeper"/> has compared the hospital's own records
-/// with the heads that its witnesses remember. This detects a disk that was restored from an old backup.
+/// answers nothing about a study or a job until its <see cref="RollbackDetector"/> has compared the hospital's own
+/// records with the heads that its witnesses remember. This detects a disk that was restored from an old backup.
 /// </para>
 /// </summary>
 public sealed class HospitalMachine : StateMachine
@@ -26,12 +26,12 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>Host → machine. The data officer has changed the policy. The host looks for this before each message.
     /// So nothing leaves under rules that no longer hold.</summary>
     /// <param name="Next">The message that the machine handles afterwards.</param>
-    public sealed record PolicyChanged(SitePrivacy Privacy, object Next);
+    public sealed record PolicyChanged(HospitalPrivacyOptions Privacy, object Next);
 
-    /// <summary>Host → machine. The book of studies has a new entry. The host looks for this before each message too.
+    /// <summary>Host → machine. The study log has a new entry. The host looks for this before each message too.
     /// </summary>
     /// <param name="Next">The message that the machine handles afterwards.</param>
-    public sealed record BookChanged(StudyBook Book, object Next);
+    public sealed record StudyLogChanged(StudyLog StudyLog, object Next);
 
     /// <summary>Node → machine. A record has grown, so the witnesses need the new head.</summary>
     public sealed record RecordsGrown;
@@ -49,10 +49,10 @@ public sealed class HospitalMachine : StateMachine
 
     /// <summary>The most jobs that a hospital keeps in memory. A further job replaces the one that was silent longest.
     /// An honest hub runs half as many.</summary>
-    public const int MostJobs = 64;
+    public const int MaxJobs = 64;
 
     // The most messages that wait for the witnesses. A dropped one ends in the hub's timeout, or is asked again.
-    private const int MaxHeldMessages = 2 * MostJobs;
+    private const int MaxHeldMessages = 2 * MaxJobs;
 
     private const int MaxLoggedRefusals = 1000;
 
@@ -64,14 +64,14 @@ public sealed class HospitalMachine : StateMachine
     private readonly SessionWorkers _sessions;
     private bool _awaitsWitnesses;
     private Peer _scheduler = Peer.Nobody;
-    private StudyBook _book = StudyBook.Empty;
+    private StudyLog _studyLog = StudyLog.Empty;
     private DateTime _approvalsCheckedOn;
     private Peer.Child? _inbox;
 
     public HospitalMachine(HospitalSite site)
     {
         Site = site;
-        _awaitsWitnesses = site.Keeper is { HasHeard: false };
+        _awaitsWitnesses = site.RollbackDetector is { HasHeard: false };
         Trainers = new StepExecutors(site.Hospital, site.ProgramsAtOnce, Effects);
         _sessions = new SessionWorkers(Effects);
     }
@@ -119,7 +119,7 @@ public sealed class HospitalMachine : StateMachine
             case RecordsGrown:
                 AskKeeper(shown: null, _scheduler);
                 break;
-            case RecordKeeper.Exchanged exchanged:
+            case RollbackDetector.Exchanged exchanged:
                 OnExchanged(exchanged.Answer);
                 break;
             case IRoundMessage message:
@@ -130,7 +130,7 @@ public sealed class HospitalMachine : StateMachine
                 Trainers.OnAnswered(result);
                 break;
             case SessionTask.Outcome outcome:
-                _jobs.GetValueOrDefault(outcome.Task.Call.JobName)?.OnSessionDone(outcome);
+                _jobs.GetValueOrDefault(outcome.Task.Context.JobName)?.OnSessionDone(outcome);
                 _sessions.OnAnswered(outcome.Task);
                 break;
             case StepExecutors.ReminderDue due:
@@ -143,15 +143,15 @@ public sealed class HospitalMachine : StateMachine
                 var patients = Site.Privacy?.Policy.NominalPatients ?? 0;
                 Effects.Send(sender, new WitnessProtocol.LedgersRemembered(Id, Witness.Of(asked.Of), patients));
                 break;
-            case StudyProtocol.AnswersWanted wanted when Site.Studies is not null:
+            case StudyProtocol.AnswersRequested wanted when Site.Studies is not null:
                 LeaveEndedJobs(wanted);
                 AskInbox(wanted, sender);
                 break;
             case StudyProtocol.IStudyQuestion question when Site.Studies is not null:
                 AskInbox(question, sender);
                 break;
-            case BookChanged changed:
-                _book = changed.Book;
+            case StudyLogChanged changed:
+                _studyLog = changed.StudyLog;
                 CheckApprovals();
                 React(changed.Next, sender);
                 break;
@@ -181,11 +181,11 @@ public sealed class HospitalMachine : StateMachine
     private void AskKeeper(WitnessProtocol.HeadsShown? shown, Peer scheduler)
     {
         _scheduler = scheduler;
-        if (Site.Keeper is not null)
-            AskInbox(new RecordKeeper.Turn(shown), Peer.Self);
+        if (Site.RollbackDetector is not null)
+            AskInbox(new RollbackDetector.Turn(shown), Peer.Self);
     }
 
-    // If the keeper has marked a restore, the host has already brought the new book.
+    // If the keeper has marked a restore, the host has already brought the new study log.
     private void OnExchanged(WitnessProtocol.HeadsRemembered answer)
     {
         Effects.Send(_scheduler, answer);
@@ -199,7 +199,7 @@ public sealed class HospitalMachine : StateMachine
     {
         var name = message.Id.Job;
         // A result outlives its job, and even its author's key. So these messages need only the study's approval.
-        var isAfterJob = message is ResultProtocol.ReleaseWanted or RoundProtocol.JobClosed;
+        var isAfterJob = message is ResultProtocol.ReleaseRequested or RoundProtocol.JobClosed;
         // Any other message needs the job's own approval, so the hospital must join again.
         if (!isAfterJob && _jobs.GetValueOrDefault(name) is { IsAfterJob: true } ended)
             Leave(ended);
@@ -211,42 +211,44 @@ public sealed class HospitalMachine : StateMachine
     private RoundParticipation? Join(IRoundMessage message, bool isAfterJob, Peer sender)
     {
         var name = message.Id.Job;
-        var judge = CreateJudge();
-        if (FindObjection(judge, name, isAfterJob) is { } objection)
+        var authorizer = CreateJudge();
+        if (FindRefusal(authorizer, name, isAfterJob) is { } refusal)
         {
-            Refuse(message, objection, sender);
+            Refuse(message, refusal, sender);
             return null;
         }
 
-        if (_jobs.Count >= MostJobs)
+        if (_jobs.Count >= MaxJobs)
             Leave(_jobs.Values.MinBy(job => job.LastHeard)!);
         if (_jobs.Count == 0)
             Effects.Repeat(new Sweep(), SweepInterval);
-        var permit = judge?.GrantPermit(_book.FindJob(name)!) ?? Site.FixedPermit!;
-        var participation = new RoundParticipation(this, permit) { IsAfterJob = isAfterJob };
+        var authorization = authorizer?.GrantPermit(_studyLog.FindJob(name)!) ?? Site.FixedAuthorization!;
+        var participation = new RoundParticipation(this, authorization) { IsAfterJob = isAfterJob };
         _jobs[name] = participation;
         return participation;
     }
 
-    private void Refuse(IRoundMessage message, Objection objection, Peer sender)
+    private void Refuse(IRoundMessage message, RoundRefusal refusal, Peer sender)
     {
         if (message is RoundProtocol.JobClosed or RoundProtocol.AttemptClosed)
             return;
         if (_loggedRefusals.Count >= MaxLoggedRefusals)
             _loggedRefusals.Clear();
         // A hub that invents jobs must not fill the memory or the log.
-        if (_book.FindJob(message.Id.Job) is { } job && _loggedRefusals.Add((job.Name, objection.Number)))
-            Effects.Info("{Hospital} declines job {Job}: {Reason}", Id, job.Name, objection.Detail);
-        Effects.Send(sender, objection.ToMessage(message.Id, Id));
+        if (_studyLog.FindJob(message.Id.Job) is { } job && _loggedRefusals.Add((job.Name, refusal.Number)))
+            Effects.Info("{Hospital} declines job {Job}: {Reason}", Id, job.Name, refusal.Detail);
+        Effects.Send(sender, refusal.ToMessage(message.Id, Id));
     }
 
     // Null if the job is approved, or if this site needs no approvals.
-    private Objection? FindObjection(StudyJudge? judge, string job, bool isAfterJob)
+    private RoundRefusal? FindRefusal(JobAuthorizer? authorizer, string job, bool isAfterJob)
     {
-        if (judge is null)
+        if (authorizer is null)
             return null;
-        var answer = isAfterJob ? judge.JudgeRelease(job) : judge.Judge(_book.FindJob(job)?.Hash ?? default);
-        return answer.Verdict == Verdict.Approved ? null : Objection.Unapproved(answer);
+        var answer = isAfterJob
+            ? authorizer.JudgeRelease(job)
+            : authorizer.Judge(_studyLog.FindJob(job)?.Hash ?? default);
+        return answer.Verdict == Verdict.Approved ? null : RoundRefusal.Unapproved(answer);
     }
 
     // A person can be revoked, and a study can end, while nobody writes a file at this hospital.
@@ -263,36 +265,38 @@ public sealed class HospitalMachine : StateMachine
     // A job without approval keeps no patients, no program, no links and no vector.
     private void CheckApprovals()
     {
-        var judge = CreateJudge();
+        var authorizer = CreateJudge();
         foreach (var job in _jobs.Values.ToArray())
         {
-            if (FindObjection(judge, job.Name, job.IsAfterJob) is { } objection)
-                Leave(job, objection);
-            else if (HasOutdatedPermit(judge, job))
-                Leave(job, new Objection(DropReason.NeedsKeys, "The study has a new snapshot or other people here."));
+            if (FindRefusal(authorizer, job.Name, job.IsAfterJob) is { } refusal)
+                Leave(job, refusal);
+            else if (HasOutdatedPermit(authorizer, job))
+                Leave(
+                    job, new RoundRefusal(DropReason.NeedsKeys, "The study has a new snapshot or other people here."));
             else
                 job.Reconsider();
         }
     }
 
-    private bool HasOutdatedPermit(StudyJudge? judge, RoundParticipation job)
+    private bool HasOutdatedPermit(JobAuthorizer? authorizer, RoundParticipation job)
     {
-        var current = judge?.GrantPermit(_book.FindJob(job.Name)!);
-        return current is not null && !current.IsSameAs(job.Permit);
+        var current = authorizer?.GrantPermit(_studyLog.FindJob(job.Name)!);
+        return current is not null && !current.IsSameAs(job.Authorization);
     }
 
     // Null without studies. The roster must be the one that the sessions get.
-    private StudyJudge? CreateJudge()
+    private JobAuthorizer? CreateJudge()
     {
         if (Site.Studies is null)
             return null;
-        return new StudyJudge(Site.Studies.Reader, _book, Site.Describe(Now) with { Roster = Site.Security.Roster });
+        return new JobAuthorizer(
+            Site.Studies.Reader, _studyLog, Site.Describe(Now) with { Roster = Site.Security.Roster });
     }
 
     // JobClosed can get lost. But the hub names all unfinished jobs before it begins one.
-    private void LeaveEndedJobs(StudyProtocol.AnswersWanted wanted)
+    private void LeaveEndedJobs(StudyProtocol.AnswersRequested wanted)
     {
-        var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Permit.Job.Hash));
+        var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Authorization.Job.Hash));
         foreach (var job in ended.ToArray())
         {
             Effects.Info("{Hospital} leaves job {Job}, because the hub has ended it", Id, job.Name);
@@ -315,15 +319,15 @@ public sealed class HospitalMachine : StateMachine
     {
         Effects.Error("The journal of {Hospital} refused a write: {Reason}", Id, reason);
         foreach (var job in _jobs.Values)
-            job.Withdraw(new Objection(DropReason.StateNotKept, "The hospital cannot write its journal."));
+            job.Withdraw(new RoundRefusal(DropReason.StateNotKept, "The hospital cannot write its journal."));
     }
 
     /// <summary>Frees all memory of a job. Its files stay.</summary>
-    /// <param name="objection">The reason that the hub gets for an open attempt; null to send none.</param>
-    internal void Leave(RoundParticipation job, Objection? objection = null)
+    /// <param name="refusal">The reason that the hub gets for an open attempt; null to send none.</param>
+    internal void Leave(RoundParticipation job, RoundRefusal? refusal = null)
     {
-        if (objection is not null)
-            job.Withdraw(objection);
+        if (refusal is not null)
+            job.Withdraw(refusal);
         job.Close();
         _jobs.Remove(job.Name);
         if (_jobs.Count == 0)
@@ -354,5 +358,6 @@ public sealed class HospitalMachine : StateMachine
     internal void Compute(SessionTask task) => _sessions.Send(task);
 
     internal void LogUnexpected(string place) => Effects.Error(
-        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}", OwnFaults.Unexpected.Code(), Id, place);
+        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}", InternalFaults.Unexpected.Code(), Id,
+        place);
 }

@@ -24,7 +24,7 @@ namespace FedActors.Hospital.Agent;
 /// so an approval that the data officer has just withdrawn still stops the update. The session has one task at a time,
 /// and further messages wait in a queue.
 /// </summary>
-internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit) : IDisposable
+internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorization authorization) : IDisposable
 {
     private const string UnexpectedDetail = "An unexpected error occurred at the hospital. See the hospital's log.";
 
@@ -46,9 +46,9 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
 
     private enum Phase { Checking, Ready, Training, Answered, Declined }
 
-    public Permit Permit => permit;
+    public JobAuthorization Authorization => authorization;
 
-    public string Name { get; } = permit.Job.Job.Terms.FullName;
+    public string Name { get; } = authorization.Job.Job.Terms.FullName;
 
     /// <summary>Whether only the job's study is known to be approved. That is enough to release its result.</summary>
     public bool IsAfterJob { get; init; }
@@ -67,7 +67,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
             if (ActiveTurn is null)
                 return silence > TimeSpan.Zero;
             // The hub can extend an open round: to twice its deadline, plus the longest wait in a queue.
-            return (silence - RoundProtocol.LongestQueue) / 2 > permit.Job.Job.Terms.Participation.Deadline;
+            return (silence - RoundProtocol.MaxQueueTime) / 2 > authorization.Job.Job.Terms.Participation.Deadline;
         }
     }
 
@@ -99,8 +99,8 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         hospital.Record(outcome.Reaction.Events);
         foreach (var effect in outcome.Reaction.Effects)
         {
-            if (effect is Effect.Send { Message: SessionNews news })
-                OnNews(news, outcome.Task.Call.Sender);
+            if (effect is Effect.Send { Message: SessionNotification notification })
+                OnNotification(notification, outcome.Task.Context.Sender);
             else if (!IsWithdrawn(effect))
                 Effects.Add(effect);
         }
@@ -127,25 +127,25 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
                 Enqueue(new SessionRequest.Mask(turn.Offer, turn.Round, trained.Update), turn.Sender);
                 break;
             case StepExecutor.PrivacyRefused { Reason: var refusal }:
-                Decline(turn, Objection.Of(refusal));
+                Decline(turn, RoundRefusal.Of(refusal));
                 break;
             case StepExecutor.Unapproved unapproved:
-                Decline(turn, Objection.Unapproved(unapproved.Answer));
+                Decline(turn, RoundRefusal.Unapproved(unapproved.Answer));
                 break;
             case StepExecutor.Unfit { Fault: var fault }:
-                DeclineStep(turn, Objection.Of(fault));
+                DeclineStep(turn, RoundRefusal.Of(fault));
                 break;
             // The fault names a path. It stays in the hospital's log.
             case StepExecutor.NotRecorded { Fault: var fault }:
                 Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", hospital.Id, turn.Offer.Id, fault);
-                Decline(turn, SessionCall.DescribeStorage(fault.Number));
+                Decline(turn, SessionContext.DescribeStorage(fault.Number));
                 break;
             case StepExecutor.Failed { Fault: var fault }:
-                Decline(turn, Objection.Of(fault) with { Reason = DropReason.Failed });
+                Decline(turn, RoundRefusal.Of(fault) with { Reason = DropReason.Failed });
                 break;
             case StepExecutor.StepFailed failed:
                 hospital.LogUnexpected(failed.Reason);
-                Decline(turn, new Objection(DropReason.Failed, UnexpectedDetail));
+                Decline(turn, new RoundRefusal(DropReason.Failed, UnexpectedDetail));
                 break;
         }
     }
@@ -155,18 +155,18 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     {
         if (ActiveTurn is not { } turn)
             return;
-        if (StepRules.Check(turn.Round, hospital.Site) is { } objection)
-            DeclineStep(turn, objection);
+        if (StepRules.Check(turn.Round, hospital.Site) is { } refusal)
+            DeclineStep(turn, refusal);
     }
 
     /// <summary>Tells the hub that the hospital answers none of its open questions.</summary>
-    public void Withdraw(Objection objection)
+    public void Withdraw(RoundRefusal refusal)
     {
         if (ActiveTurn is { } turn)
-            Effects.Send(turn.Sender, objection.ToMessage(turn.Offer.Id, hospital.Id));
+            Effects.Send(turn.Sender, refusal.ToMessage(turn.Offer.Id, hospital.Id));
         if (_task is { Request: IRoundMessage open })
-            Effects.Send(_task.Call.Sender, objection.ToMessage(open.Id, hospital.Id));
-        Effects.Info("{Hospital} leaves job {Job}: {Reason}", hospital.Id, Name, objection.Detail);
+            Effects.Send(_task.Context.Sender, refusal.ToMessage(open.Id, hospital.Id));
+        Effects.Info("{Hospital} leaves job {Job}: {Reason}", hospital.Id, Name, refusal.Detail);
     }
 
     /// <summary>Ends the attempt, the trainer and the session.</summary>
@@ -232,10 +232,10 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         }
     }
 
-    private bool IsSuperseded(Offer offer) =>
+    private bool IsSuperseded(RoundOffer offer) =>
         offer.Generation == _turn?.Offer.Generation && offer.Serial < _turn.Offer.Serial;
 
-    private bool IsAnswered(Offer offer) => _turn?.Phase == Phase.Answered && _turn.Offer == offer;
+    private bool IsAnswered(RoundOffer offer) => _turn?.Phase == Phase.Answered && _turn.Offer == offer;
 
     private void OnJobClosed(RoundProtocol.JobClosed closed)
     {
@@ -253,14 +253,14 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
 
     private void SendToSession(object request, Peer sender)
     {
-        if (request is RoundProtocol.Offered or KeyProtocol.HelloWanted)
+        if (request is RoundProtocol.Offered or KeyProtocol.AnnouncementRequested)
             _newest = ((IRoundMessage)request).Id;
         _task = CreateTask(request, sender);
         hospital.Compute(_task);
     }
 
     private SessionTask CreateTask(object request, Peer sender) =>
-        new(Session, request, new SessionCall(hospital.Site, permit, hospital.Witness, sender, hospital.Now));
+        new(Session, request, new SessionContext(hospital.Site, authorization, hospital.Witness, sender, hospital.Now));
 
     // The policy has changed while the session was masking the vector.
     private bool IsWithdrawn(Effect effect)
@@ -274,23 +274,23 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         return helpsSum && answer.Id == _turn.Offer.Id;
     }
 
-    private void OnNews(SessionNews news, Peer sender)
+    private void OnNotification(SessionNotification notification, Peer sender)
     {
-        switch (news)
+        switch (notification)
         {
-            case SessionNews.StepDerived derived:
+            case SessionNotification.StepDerived derived:
                 BeginTurn(derived);
                 break;
-            case SessionNews.NewGeneration:
+            case SessionNotification.NewGeneration:
                 EndTurn();
                 break;
-            case SessionNews.StorageDue:
+            case SessionNotification.StorageDue:
                 _queue.Enqueue((new SessionRequest.Store(), sender));
                 break;
         }
     }
 
-    private void BeginTurn(SessionNews.StepDerived derived)
+    private void BeginTurn(SessionNotification.StepDerived derived)
     {
         EndTurn();
         var turn = new Turn(derived);
@@ -299,8 +299,8 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         if (_logged.Add("offered"))
             Effects.Info("Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}",
                 Name, hospital.Id, run.Limits.Method ?? run.Job.Settings.Analysis, EnumText.Of(run.Job.Privacy.Mode));
-        if (StepRules.Check(turn.Round, hospital.Site) is { } objection)
-            DeclineStep(turn, objection);
+        if (StepRules.Check(turn.Round, hospital.Site) is { } refusal)
+            DeclineStep(turn, refusal);
         else if (turn.Round.Step.Noise is null || TryReserve(turn))
             StartTrainer(turn);
     }
@@ -310,7 +310,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         turn.Phase = turn.MustAsk ? Phase.Checking : Phase.Training;
         if (!turn.MustAsk && _logged.Add("accepted"))
             Effects.Info("{Hospital} takes part in job {Job}", hospital.Id, Name);
-        turn.Task = new StepExecutor.Train(turn.Offer, turn.Round, permit, turn.Stop)
+        turn.Task = new StepExecutor.Train(turn.Offer, turn.Round, authorization, turn.CancellationToken)
         {
             AsksOnly = turn.MustAsk,
             HasVector = turn.HasVector,
@@ -356,25 +356,25 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
             return true;
         }
 
-        Decline(turn, Objection.Of(DropReason.BudgetReserved, PrivacyFaults.BudgetExhausted,
+        Decline(turn, RoundRefusal.Of(DropReason.BudgetReserved, PrivacyFaults.BudgetExhausted,
             "The rest of the privacy budget is kept for another job that is about to begin."));
         return false;
     }
 
-    // The objection describes the step. Every step but the first can depend on aggregates that the hub must not learn,
-    // so the objection is then encrypted for the researchers.
-    private void DeclineStep(Turn turn, Objection objection) =>
-        Decline(turn, objection, isSealed: turn.Offer.Id.Round > 1);
+    // The refusal describes the step. Every step but the first can depend on aggregates that the hub must not learn,
+    // so the refusal is then encrypted for the researchers.
+    private void DeclineStep(Turn turn, RoundRefusal refusal) =>
+        Decline(turn, refusal, isSealed: turn.Offer.Id.Round > 1);
 
-    private void Decline(Turn turn, Objection objection, bool isSealed = false)
+    private void Decline(Turn turn, RoundRefusal refusal, bool isSealed = false)
     {
         // Reasons differ by their number. The text after the number may change with every attempt.
-        if (_logged.Add($"{objection.Reason} {objection.Number}"))
+        if (_logged.Add($"{refusal.Reason} {refusal.Number}"))
             Effects.Info("{Hospital} declines job {Job}, from {RoundId} on: {Reason}",
-                hospital.Id, Name, turn.Offer.Id, objection.Detail);
+                hospital.Id, Name, turn.Offer.Id, refusal.Detail);
         StopWork(turn);
         turn.Phase = Phase.Declined;
-        turn.Refusal = new SessionRequest.Decline(turn.Offer.Id, objection, isSealed);
+        turn.Refusal = new SessionRequest.Decline(turn.Offer.Id, refusal, isSealed);
         Enqueue(turn.Refusal, turn.Sender);
     }
 
@@ -394,17 +394,17 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     }
 
     /// <summary>The hospital's state in one attempt at a round, from the offer to the answer.</summary>
-    private sealed class Turn(SessionNews.StepDerived derived) : IDisposable
+    private sealed class Turn(SessionNotification.StepDerived derived) : IDisposable
     {
         private readonly CancellationTokenSource _stop = new();
 
-        public Offer Offer => derived.Offered.Offer;
+        public RoundOffer Offer => derived.Offered.Offer;
 
         public RoundTask Round => derived.Round;
 
         public bool HasVector => derived.HasVector;
 
-        public CancellationToken Stop => _stop.Token;
+        public CancellationToken CancellationToken => _stop.Token;
 
         public Peer Sender { get; set; } = derived.Sender;
 

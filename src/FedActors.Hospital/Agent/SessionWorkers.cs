@@ -13,7 +13,7 @@ internal sealed class SessionWorkers(ReactionBuilder effects)
 
     public void Send(SessionTask task)
     {
-        var job = task.Call.JobName;
+        var job = task.Context.JobName;
         if (!_workers.TryGetValue(job, out var worker))
         {
             worker = _workers[job] = new Worker(new Peer.Child($"sessions-{++_started}"));
@@ -26,7 +26,7 @@ internal sealed class SessionWorkers(ReactionBuilder effects)
     /// <summary>Stops the job's worker if it has closed a session, and has no further task.</summary>
     public void OnAnswered(SessionTask task)
     {
-        var job = task.Call.JobName;
+        var job = task.Context.JobName;
         if (task.Request is not SessionRequest.CloseSession || !_workers.TryGetValue(job, out var worker)
             || !ReferenceEquals(worker.Last, task))
             return;

@@ -28,8 +28,9 @@ namespace FedActors.Hospital.Agent;
 public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 {
     /// <summary>Machine → trainer. Answered by a <see cref="Result"/>.</summary>
-    /// <param name="Stop">Cancelled once nobody needs the update any more.</param>
-    public sealed record Train(Offer Offer, RoundTask Round, Permit Permit, CancellationToken Stop)
+    /// <param name="CancellationToken">Cancelled once nobody needs the update any more.</param>
+    public sealed record Train(
+        RoundOffer Offer, RoundTask Round, JobAuthorization Authorization, CancellationToken CancellationToken)
     {
         /// <summary>If true, the task gets all checks, but no update and no charge.</summary>
         public bool AsksOnly { get; init; }
@@ -77,7 +78,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     public sealed record Cancelled(Train Task) : Result(Task);
 
     /// <summary>An unexpected exception. No update may leave. If a job with differential privacy was reading
-    /// patients, the book of studies has an incident now.</summary>
+    /// patients, the study log has an incident now.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
     public sealed record StepFailed(Train Task, string Reason) : Result(Task);
 
@@ -96,7 +97,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     /// <summary>Checks the round, charges the ledger, makes the update and records it.</summary>
     public async ValueTask<Result> RunAsync(Train task)
     {
-        if (task.Stop.IsCancellationRequested)
+        if (task.CancellationToken.IsCancellationRequested)
             return new Cancelled(task);
         var readiness = await PrepareAsync(task);
         if (readiness.Fault is { } fault)
@@ -145,37 +146,37 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     }
 
     // The policy may have changed while the task waited.
-    private SitePrivacy? ReadPrivacy() => site.ReadPrivacy?.Invoke() ?? site.Privacy;
+    private HospitalPrivacyOptions? ReadPrivacy() => site.ReadPrivacy?.Invoke() ?? site.Privacy;
 
-    // Binds the job to its plan and its snapshot, and takes its cost from the study. Returns the objection, if any.
+    // Binds the job to its plan and its snapshot, and takes its cost from the study. Returns the refusal, if any.
     private StudyProtocol.RequestVerdict? BeginJob(Train task)
     {
         if (site.Studies is not { } studies)
             return null;
         // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
-        var begunPlan = studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan;
+        var begunPlan = studies.StudyLog.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan;
         if (begunPlan == task.Round.Run.Hash)
             return null;
         StudyProtocol.RequestVerdict? answer = null;
         try
         {
-            studies.Book.Write(book =>
+            studies.StudyLog.Write(studyLog =>
             {
-                var judge = new StudyJudge(studies.Reader, book, site.GatherFacts());
-                answer = judge.Judge(task.Offer.Id.Job, task.Round.Run.Hash);
+                var authorizer = new JobAuthorizer(studies.Reader, studyLog, site.GatherFacts());
+                answer = authorizer.Judge(task.Offer.Id.Job, task.Round.Run.Hash);
                 if (answer.Verdict != Verdict.Approved)
                     return null;
-                if (book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
+                if (studyLog.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
                 // If the officer has just renewed the snapshot, this ends the job.
-                return judge.Begin(job, task.Round.Run.Hash) with { Snapshot = task.Permit.Snapshot };
+                return authorizer.Begin(job, task.Round.Run.Hash) with { Snapshot = task.Authorization.Snapshot };
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }
         catch (FaultException e)
         {
             Log(Severity.Error, "{Fault}", e.Faults[0]);
-            return new(default, Verdict.Pending, "This hospital cannot write its book of studies.", e.Faults[0].Number);
+            return new(default, Verdict.Pending, "This hospital cannot write its study log.", e.Faults[0].Number);
         }
     }
 
@@ -190,7 +191,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     {
         try
         {
-            var snapshot = task.Permit.Snapshot;
+            var snapshot = task.Authorization.Snapshot;
             if (_job?.Hash != task.Round.Run.Hash || _job.Snapshot != snapshot)
             {
                 await CloseAsync();
@@ -235,8 +236,9 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     // The ledger is charged. Only now does a job with differential privacy read patients, and only the charged ones.
     private async ValueTask<Result> AnswerPrivatelyAsync(Train task, NoiseSource noise)
     {
-        ReadingWatch.WatchedReading? reading = null;
-        var recordFault = TryRecord(() => reading = site.Readings?.Begin(task.Offer.Id, task.LateFrom, task.Stop));
+        IncidentRecorder.MonitoredDataAccess? reading = null;
+        var recordFault =
+            TryRecord(() => reading = site.Readings?.Begin(task.Offer.Id, task.LateFrom, task.CancellationToken));
         if (recordFault is not null)
             return new NotRecorded(task, recordFault);
         try
@@ -248,7 +250,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             return await AnswerAsync(task, patients.Data, readiness, noise);
         }
         // Nobody waits for this round, so nobody sees its failure.
-        catch (Exception) when (task.Stop.IsCancellationRequested)
+        catch (Exception) when (task.CancellationToken.IsCancellationRequested)
         {
             return new Cancelled(task);
         }
@@ -268,18 +270,18 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private async ValueTask<Result> AnswerAsync(Train task, IJobData data, Readiness readiness, NoiseSource? noise)
     {
         var id = task.Offer.Id;
-        var code = task.Round.Code;
-        var input = new StepInput(site.Hospital, data, code, readiness.Patients)
+        var encoding = task.Round.Encoding;
+        var input = new StepInput(site.Hospital, data, encoding, readiness.Patients)
         {
             Noise = noise,
             Progress = Watch(id),
         };
 
-        var update = task.Buffers.Rent(code.Bytes);
+        var update = task.Buffers.Rent(encoding.Bytes);
         var allocated = GC.GetTotalAllocatedBytes();
         try
         {
-            var outcome = await task.Round.Step.AnswerAsync(input, update, task.Stop);
+            var outcome = await task.Round.Step.AnswerAsync(input, update, task.CancellationToken);
             if (outcome.HasFailed)
                 LogFailure(id, outcome.Cause);
             if (outcome.IsSteered)
@@ -289,7 +291,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             if (outcome.TensorBeyond is { } tensor && _loggedNotes.Add(tensor))
                 LogShortened(id, tensor);
         }
-        catch (OperationCanceledException) when (noise is null || task.Stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (noise is null || task.CancellationToken.IsCancellationRequested)
         {
             task.Buffers.Return(update);
             return new Cancelled(task);
@@ -301,7 +303,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             return new Failed(task, e.Faults[0]);
         }
         // The noise sampler and the built-in trainers work on copies of the model.
-        LargeGarbage.Collect(Math.Min(code.Bytes, GC.GetTotalAllocatedBytes() - allocated));
+        LargeObjectCollector.Collect(Math.Min(encoding.Bytes, GC.GetTotalAllocatedBytes() - allocated));
         return Release(task, update);
     }
 
@@ -319,7 +321,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 
     // An entry names all other hospitals. A large simulation keeps no record, and must not pay for that.
     private ReleaseEntry DescribeVector(Train task) =>
-        ReleaseEntry.DescribeVector(site.Hospital, task.Permit, task.Offer, task.Round);
+        ReleaseEntry.DescribeVector(site.Hospital, task.Authorization, task.Offer, task.Round);
 
     // Returns the fault if a record cannot be read or written.
     private static Fault? TryRecord(Action record)
@@ -348,7 +350,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                 known.Faults[0].Code, site.Hospital, id);
         else if (cause is not null)
             Log(Severity.Error, "{Number}: an exception ended the training of {Hospital} for {RoundId}: {Place}",
-                OwnFaults.Unexpected.Code(), site.Hospital, id, UnexpectedError.Locate(cause));
+                InternalFaults.Unexpected.Code(), site.Hospital, id, UnexpectedError.Locate(cause));
         else if (IsVerbose)
             Log(Severity.Info,
                 "{Number}: the training of {Hospital} for {RoundId} gave NaN or infinity. Check its inputs' units",
@@ -373,9 +375,9 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
         "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
             + "job.secure-aggregation.range. The job has noise, so the researcher does not get this warning",
-        TrainingFaults.UpdatesShortened.Code(), site.Hospital, id, PeerText.Safe(tensor));
+        TrainingFaults.UpdatesShortened.Code(), site.Hospital, id, UntrustedText.Safe(tensor));
 
-    private void LogCharge(Offer offer, PrivacyLedger ledger)
+    private void LogCharge(RoundOffer offer, PrivacyLedger ledger)
     {
         var limit = ReadPrivacy()!.Policy.Lifetime;
         var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);

@@ -106,7 +106,7 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
 
     private bool HasFreeTrainer(string job) => _trainers.TryGetValue(job, out var trainer)
         ? trainer is { Running: null, IsClosing: false }
-        : _trainers.Count < HospitalMachine.MostJobs;
+        : _trainers.Count < HospitalMachine.MaxJobs;
 
     private IEnumerable<Turn> ListPrograms() =>
         _trainers.Values.Select(trainer => trainer.Running).OfType<Turn>().Where(turn => turn.IsProgram);

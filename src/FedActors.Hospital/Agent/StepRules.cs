@@ -14,20 +14,20 @@ namespace FedActors.Hospital.Agent;
 public static class StepRules
 {
     /// <summary>Why the hospital does not answer this round; null if it does.</summary>
-    public static Objection? Check(RoundTask round, HospitalSite site)
+    public static RoundRefusal? Check(RoundTask round, HospitalSite site)
     {
         var policy = site.Privacy?.Policy;
         if (CheckPolicy(round, site) is { } refusal)
-            return Objection.Of(refusal);
+            return RoundRefusal.Of(refusal);
         if (CheckRemaining(round, site) is { } tooFew)
-            return Objection.Of(DropReason.PrivacyRefused, tooFew.Number, $"{tooFew.What} {tooFew.Fix}");
+            return RoundRefusal.Of(DropReason.PrivacyRefused, tooFew.Number, $"{tooFew.What} {tooFew.Fix}");
         // The first round pays for the whole job. So it is refused if a later one would be.
         var cap = round.Run.Limits.NoiseWeightCap ?? round.Step.WeightCap;
         if (policy is not null && PolicyRules.CheckWeight(policy, cap).Refusal is not null)
-            return Objection.Of(DropReason.WeightAboveCap, InputFaults.ValueOutOfRange,
+            return RoundRefusal.Of(DropReason.WeightAboveCap, InputFaults.ValueOutOfRange,
                 $"Its nominal-patients = {policy.NominalPatients} are more than the job's weight-cap = {cap} allows.");
         if (round.Step.FindFault() is { } fault)
-            return Objection.Of(DropReason.Refused, fault.Number, fault.What);
+            return RoundRefusal.Of(DropReason.Refused, fault.Number, fault.What);
         return null;
     }
 
@@ -49,7 +49,7 @@ public static class StepRules
     {
         if (site is { Privacy: null, Updates: null })
             return null;
-        var minimum = site.Privacy?.Policy.MinimumHospitals ?? RemainingHospitals.UsualMinimum;
+        var minimum = site.Privacy?.Policy.MinimumHospitals ?? RemainingHospitals.DefaultMinimum;
         return round.State.Find<RemainingHospitals>()?.Check(minimum);
     }
 }

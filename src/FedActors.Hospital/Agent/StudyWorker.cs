@@ -19,7 +19,7 @@ public sealed class StudyWorker : ReceiveActor
             if (inbox.Receive(question) is { } answer)
                 Sender.Tell(answer);
         });
-        Receive<RecordKeeper.Turn>(turn => Sender.Tell(site.Keeper!.Exchange(turn.Shown)));
+        Receive<RollbackDetector.Turn>(turn => Sender.Tell(site.RollbackDetector!.Exchange(turn.Shown)));
     }
 
     public static Props Props(HospitalSite site) =>

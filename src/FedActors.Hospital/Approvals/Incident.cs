@@ -5,8 +5,9 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hospital.Approvals;
 
 /// <summary>A failure that the hub can see, and that one patient's rows may have caused. Epsilon does not cover it. So
-/// the hospital stops all its jobs with noise until its data officer has acknowledged it. Or an exact fit that
-/// seems steered. That stops nothing, because the hospital has withheld its sums, and the hub has seen no sign.
+/// the hospital stops all its jobs with differential privacy until its data officer has acknowledged it. Or an exact
+/// fit that seems manipulated. That stops nothing, because the hospital has withheld its sums, and the hub has seen no
+/// sign.
 /// </summary>
 /// <param name="Number">Counts the hospital's incidents, from 1.</param>
 /// <param name="Failures">One error, or the crashes and missed deadlines of one study. Oldest first.</param>
@@ -33,7 +34,7 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
 
     public string Study => Failures[^1].GetStudy();
 
-    public bool IsSteeredFit => Failures[^1].Kind == ReadingFailure.SteeredFit;
+    public bool IsSteeredFit => Failures[^1].Kind == DataAccessFailure.SteeredFit;
 
     /// <summary>The incident and its consequence, without a full stop.</summary>
     public string Headline => IsSteeredFit

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>Decides which failures of jobs are incidents. An error or a steered fit is one at once. A crash or a missed
-/// deadline usually has an ordinary cause, so only the third in a study is one. Immutable. See ClippedSum.md.</summary>
+/// <summary>Decides which failures of jobs are incidents. An error or a manipulated fit is one at once. A crash or a
+/// missed deadline usually has an ordinary cause, so only the third in a study is one. Immutable. See
+/// ClippedSum.md.</summary>
 public sealed record IncidentLog
 {
     /// <summary>So many crashes and missed deadlines in one study make an incident. The count then begins anew.
@@ -21,10 +22,11 @@ public sealed record IncidentLog
     /// <summary>The incidents that no officer has acknowledged.</summary>
     public ImmutableList<Incident> Open => All.FindAll(incident => incident.Acknowledgement is null);
 
-    /// <summary>The open incidents of jobs with noise. While there is one, no job with noise runs.</summary>
+    /// <summary>The open incidents of jobs with differential privacy. While there is one, no job with differential
+    /// privacy runs.</summary>
     public ImmutableList<Incident> Stopping => Open.FindAll(incident => !incident.IsSteeredFit);
 
-    /// <summary>Whether an open incident says that the fit of this job seems steered.</summary>
+    /// <summary>Whether an open incident says that the fit of this job seems manipulated.</summary>
     public bool HasSteeredFit(string job) =>
         Open.Exists(incident => incident.IsSteeredFit && incident.Failures[^1].Job == job);
 
@@ -35,7 +37,7 @@ public sealed record IncidentLog
 
     internal IncidentLog Add(StudyEvent.ReadingFailed failure)
     {
-        if (failure.Kind is ReadingFailure.Error or ReadingFailure.SteeredFit)
+        if (failure.Kind is DataAccessFailure.Error or DataAccessFailure.SteeredFit)
             return Raise([failure]);
 
         var interruptions = Interruptions.Add(failure);

@@ -22,7 +22,7 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>Whether the job has begun as one of its study's exploring jobs.</summary>
     public bool HasExplored => Begun is { IsAllowance: true } && !Signed.Outline.HasNoise;
 
-    /// <summary>The newest version of the study when the job began. The order of the book decides, and no clock.
+    /// <summary>The newest version of the study when the job began. The order of the study log decides, and no clock.
     /// </summary>
     public int VersionAtBegin { get; init; }
 
@@ -38,6 +38,6 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>Whether a result waits for the officer.</summary>
     public bool AwaitsReview => Held is not null && Held.Result != Accepted?.Result && Decision?.IsApproved != false;
 
-    /// <summary>Whether the job was done before the backup that this book comes from.</summary>
+    /// <summary>Whether the job was done before the backup that this study log comes from.</summary>
     public bool IsInBackup { get; init; }
 }

@@ -110,8 +110,8 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
             HasExplored = job.HasExplored,
         };
 
-    /// <summary>The jobs that count towards the access level of a version: its planned jobs, and the jobs without noise
-    /// that have begun, or that the officer has approved by name.</summary>
+    /// <summary>The jobs that count towards the access level of a version: its planned jobs, and the jobs without
+    /// differential privacy that have begun, or that the officer has approved by name.</summary>
     public IEnumerable<StudyJob> ListCounted(SignedStudy version, StudyReader reader)
     {
         var accepted = Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
@@ -120,7 +120,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     }
 
     /// <summary>What it costs to read a person's versions and jobs that still lack an approval, as a share of the
-    /// <see cref="ReadingLimit"/>.</summary>
+    /// <see cref="ParsingLimit"/>.</summary>
     public double MeasureUndecided(string author, DateTimeOffset now)
     {
         if (FindVerdict(now) is not (Verdict.Pending or Verdict.Approved))
@@ -134,7 +134,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// <summary>The job whose model this one takes; null if it takes none, or if that job has not arrived.</summary>
     public JobEntry? FindEarlier(JobEntry job) => Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
 
-    /// <summary>The jobs with noise that have begun.</summary>
+    /// <summary>The jobs with differential privacy that have begun.</summary>
     public IEnumerable<StudyJob> ListNoisyJobs(StudyReader reader) =>
         Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise).Select(job => Read(job, reader));
 
@@ -155,16 +155,16 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         && Approvals.LastOrDefault(approval => approval.Snapshot == begun.Snapshot)?.Number != Snapshot.Number;
 
     /// <summary>What the hospital tells the researchers about the study's past.</summary>
-    public StudyDiary WriteDiary(DateTimeOffset now)
+    public StudyTimeline WriteTimeline(DateTimeOffset now)
     {
         var versions = Versions.Select(version => new ReceivedVersion(version.Study.Hash, ToDay(version.At)));
         var approvals = Approvals.Select(one => new GivenApproval(one.Version, one.Number, ToDay(one.At)));
         var jobs = Jobs.Where(job => job.Begun is not null).Select(DescribeBegin);
-        return new StudyDiary(ToDay(now), [.. versions], [.. approvals], [.. jobs]);
+        return new StudyTimeline(ToDay(now), [.. versions], [.. approvals], [.. jobs]);
     }
 
-    /// <summary>Whether the next approval must compare the patients with this public number, before jobs with noise
-    /// continue. The answer follows from public numbers alone.</summary>
+    /// <summary>Whether the next approval must compare the patients with this public number, before jobs with
+    /// differential privacy continue. The answer follows from public numbers alone.</summary>
     public bool NeedsCount(long nominalPatients) => nominalPatients < Approval?.NominalPatients;
 
     /// <summary>Whether the job waits for the officer only because the study is restored.</summary>

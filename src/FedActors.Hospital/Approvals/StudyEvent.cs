@@ -6,7 +6,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>One entry in a hospital's <see cref="StudyBook"/>. The node writes what it has received and begun. The data
+/// <summary>One entry in a hospital's <see cref="StudyLog"/>. The node writes what it has received and begun. The data
 /// officer writes the decisions. No message of the hub can write a decision.</summary>
 public abstract record StudyEvent(DateTimeOffset At)
 {
@@ -14,9 +14,9 @@ public abstract record StudyEvent(DateTimeOffset At)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Account { get; init; }
 
-    /// <summary>Whether the witnesses may learn that the book has grown. They must not learn at which hospital a
-    /// steered fit has tripped.</summary>
-    public bool IsWitnessed() => this is not ReadingFailed { Kind: ReadingFailure.SteeredFit };
+    /// <summary>Whether the witnesses may learn that the study log has grown. They must not learn at which hospital a
+    /// manipulated fit has tripped.</summary>
+    public bool IsWitnessed() => this is not ReadingFailed { Kind: DataAccessFailure.SteeredFit };
 
     /// <summary>A study or its next version has arrived, and the researcher's signature is checked.</summary>
     /// <param name="Hospital">This hospital.</param>
@@ -25,7 +25,7 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>The keys of the study's people and hospitals at this time.</summary>
         public ImmutableArray<MemberKey> Keys { get; init; } = [];
 
-        /// <summary>The share of the <see cref="ReadingLimit"/> that the request has needed.</summary>
+        /// <summary>The share of the <see cref="ParsingLimit"/> that the request has needed.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public double Cost { get; init; }
     }
@@ -39,7 +39,7 @@ public abstract record StudyEvent(DateTimeOffset At)
         public double Cost { get; init; }
     }
 
-    /// <summary>A study or a job has exceeded the <see cref="ReadingLimit"/>. The node never reads it again.</summary>
+    /// <summary>A study or a job has exceeded the <see cref="ParsingLimit"/>. The node never reads it again.</summary>
     public sealed record RequestTooCostly(DateTimeOffset At, Digest Request, string Author, string What, string Fix)
         : StudyEvent(At)
     {
@@ -65,7 +65,8 @@ public abstract record StudyEvent(DateTimeOffset At)
         public bool StopsExploring { get; init; }
 
         /// <summary>The policy's public number of patients, with which the approval has compared the true one. Under a
-        /// smaller number, jobs with noise wait for the next approval. 0 if the study has no noise.</summary>
+        /// smaller number, jobs with differential privacy wait for the next approval. 0 if the study has no
+        /// noise.</summary>
         public long NominalPatients { get; init; }
 
         /// <summary>The warnings that the officer has accepted.</summary>
@@ -112,18 +113,18 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>Whether it is a run of a planned job.</summary>
         public bool IsPlanned { get; init; }
 
-        /// <summary>Whether it is one of the study's <see cref="Exploration.Jobs"/> or, with differential privacy, of
-        /// its <see cref="StudyPlan.UnplannedJobs"/>.</summary>
+        /// <summary>Whether it is one of the study's <see cref="ExploratoryJobs.Jobs"/> or, with differential privacy,
+        /// of its <see cref="StudyPlan.UnplannedJobs"/>.</summary>
         public bool IsAllowance { get; init; }
 
-        /// <inheritdoc cref="JobStanding.Renewals"/>
+        /// <inheritdoc cref="JobApprovalStatus.Renewals"/>
         public long Renewals { get; init; }
     }
 
     /// <summary>A job has read patients, but has sent no sum. See <see cref="IncidentLog"/>.</summary>
     /// <param name="Job">STUDY.JOB.</param>
     /// <param name="Cause">The kind and place of an error; else empty. It contains no value of a patient.</param>
-    public sealed record ReadingFailed(DateTimeOffset At, string Job, int Round, ReadingFailure Kind, string Cause)
+    public sealed record ReadingFailed(DateTimeOffset At, string Job, int Round, DataAccessFailure Kind, string Cause)
         : StudyEvent(At)
     {
         public string GetStudy() => Job.Split('.', 2)[0];
@@ -137,15 +138,16 @@ public abstract record StudyEvent(DateTimeOffset At)
             var reading = $"At {At:u}, job {Job} read patients for round {Round}";
             return Kind switch
             {
-                ReadingFailure.Crash => $"{reading}, and the node died.",
-                ReadingFailure.MissedDeadline => $"{reading}, and missed the deadline.",
-                ReadingFailure.SteeredFit => $"{reading}, and they contradict the coefficients of its fit.",
+                DataAccessFailure.Crash => $"{reading}, and the node died.",
+                DataAccessFailure.MissedDeadline => $"{reading}, and missed the deadline.",
+                DataAccessFailure.SteeredFit => $"{reading}, and they contradict the coefficients of its fit.",
                 _ => $"{reading}, and failed: {Cause.TrimEnd('.')}.",
             };
         }
     }
 
-    /// <summary>The officer has seen an incident. If no other one is open, jobs with noise continue.</summary>
+    /// <summary>The officer has seen an incident. If no other one is open, jobs with differential privacy
+    /// continue.</summary>
     /// <param name="Incident">As <see cref="Approvals.Incident.Number"/>.</param>
     /// <param name="Reason">What the officer has found. It stays at the hospital.</param>
     public sealed record IncidentAcknowledged(DateTimeOffset At, int Incident, string Officer, string Reason)
@@ -171,12 +173,12 @@ public abstract record StudyEvent(DateTimeOffset At)
     /// <param name="Record">The hash of the ledger's record.</param>
     public sealed record LedgerReconciled(DateTimeOffset At, string Officer, Digest Record) : StudyEvent(At);
 
-    /// <summary>From now on, jobs with noise are charged to this ledger.</summary>
+    /// <summary>From now on, jobs with differential privacy are charged to this ledger.</summary>
     /// <param name="Officer">Empty for the hospital's first ledger, which needs no decision.</param>
     public sealed record ScopeRecorded(DateTimeOffset At, PrivacyScope Scope, string Officer, string Reason)
         : StudyEvent(At);
 
-    /// <summary>The book comes from a backup, or from an old copy of the disk. Later withdrawals, jobs and charges
+    /// <summary>The study log comes from a backup, or from an old copy of the disk. Later withdrawals, jobs and charges
     /// may be missing. So no earlier approval counts any more.</summary>
     /// <param name="BackupAt">When the backup was taken; null for an old copy.</param>
     /// <param name="LedgerRecord">The last record of the ledger at this moment; null if there is no ledger.</param>
@@ -185,11 +187,11 @@ public abstract record StudyEvent(DateTimeOffset At)
         DateTimeOffset At, DateTimeOffset? BackupAt, long? LedgerRecord, ImmutableArray<string> FinishedJobs)
         : StudyEvent(At)
     {
-        /// <summary>As <see cref="StudyBook.ChooseGeneration"/> says.</summary>
+        /// <summary>As <see cref="StudyLog.ChooseGeneration"/> says.</summary>
         public long Generation { get; init; }
 
         /// <summary>What a witness has shown; null for a backup.</summary>
-        public RecordLoss? Loss { get; init; }
+        public RollbackLoss? Loss { get; init; }
 
         /// <summary>What has happened, as the words after "The node" or "This hospital".</summary>
         public string Describe() =>

@@ -28,13 +28,15 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
             + "the leader last. Or remove attachment and cluster from this hospital's node file, and restart it.");
 
     public Task<IWireMessage> AskAsync(
-        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop) =>
-        https.AskAsync(call => AskGatewayAsync(call, question), timeout, stop);
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken cancellationToken) =>
+        https.AskAsync(call => AskGatewayAsync(call, question), timeout, cancellationToken);
 
-    public Task FetchAsync(Download file, CancellationToken stop) => https.FetchAsync(file, stop);
+    public Task FetchAsync(Download file, CancellationToken cancellationToken) =>
+        https.FetchAsync(file, cancellationToken);
 
-    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
-        https.SendAsync(name, total, pieceAt, stop);
+    public Task SendAsync(
+        Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken) =>
+        https.SendAsync(name, total, pieceAt, cancellationToken);
 
     public void Dispose() => https.Dispose();
 

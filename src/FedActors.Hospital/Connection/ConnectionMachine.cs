@@ -18,7 +18,7 @@ namespace FedActors.Hospital.Connection;
 /// <param name="roster">Returns the current list of members.</param>
 /// <param name="checkExpiry">Returns a fault if the members file has expired.</param>
 public sealed class ConnectionMachine(
-    HospitalId hospital, SiteKey key, Func<Roster> roster, IRandomSource random, Func<Fault?> checkExpiry)
+    HospitalId hospital, SigningKey key, Func<Roster> roster, IRandomSource random, Func<Fault?> checkExpiry)
     : StateMachine
 {
     /// <summary>Host → machine. The first input.</summary>
@@ -68,7 +68,7 @@ public sealed class ConnectionMachine(
     private sealed record HubTime(DateTimeOffset At, TimeSpan Uptime);
 
     /// <summary>The node to which this hospital has attached last.</summary>
-    private sealed record Leader(SitePublicKey Key, Digest Nonce, long Term);
+    private sealed record Leader(SigningPublicKey Key, Digest Nonce, long Term);
 
     private sealed record LoggedFault(Fault Fault, DateTimeOffset At);
 
@@ -82,15 +82,15 @@ public sealed class ConnectionMachine(
 
     // How long the hub may wait for a message before it answers. Proxies cut connections that are silent for longer.
     // So each cut halves the time, and each answer adds the shortest time.
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan ShortestWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(2);
 
     // A directory locks an account after a few wrong logins.
     private static readonly TimeSpan FirstLoginPause = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan LongestLoginPause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxLoginPause = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan LogEvery = TimeSpan.FromSeconds(10);
 
@@ -101,21 +101,21 @@ public sealed class ConnectionMachine(
     private static readonly TimeSpan MarkEvery = TimeSpan.FromSeconds(1);
 
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
-    private readonly SessionLosses _losses = new();
+    private readonly SessionLossCounter _losses = new();
     private readonly List<SessionProtocol.Posted> _posts = [];                  // not answered yet
     private long _inboxNumber;
     private SessionProtocol.SessionHello? _hello;
-    private SessionProtocol.MailWanted? _wanted;
+    private SessionProtocol.MailRequested? _wanted;
     private Leader? _leader;
     private HubTime? _hubTime;
-    private TimeSpan _wait = LongestWait;
+    private TimeSpan _wait = MaxWait;
     private TimeSpan _pause = Pause;
     private LoggedFault? _logged;
     private DateTimeOffset _nextFetch;
     private DateTimeOffset _marked;
 
     /// <summary>Why the hospital cannot reach its hub; null if it can, or has not tried yet.</summary>
-    public Fault? Trouble => _logged?.Fault;
+    public Fault? Problem => _logged?.Fault;
 
     private Peer.Child Inbox => new($"inbox-{_inboxNumber}");
 
@@ -174,7 +174,7 @@ public sealed class ConnectionMachine(
     {
         if (!IsOpen(question))
             return;
-        var timeout = question is SessionProtocol.MailWanted ? LongestWait + Timeout : Timeout;
+        var timeout = question is SessionProtocol.MailRequested ? MaxWait + Timeout : Timeout;
         Effects.Add(new AskHub(question, timeout));
     }
 
@@ -214,8 +214,8 @@ public sealed class ConnectionMachine(
             return;
         switch (answered.Question, answered.Reply)
         {
-            case (SessionProtocol.MailWanted, NoAnswer { WasCut: true }) when _wait > ShortestWait:
-                _wait = _wait / 2 > ShortestWait ? _wait / 2 : ShortestWait;
+            case (SessionProtocol.MailRequested, NoAnswer { WasCut: true }) when _wait > MinWait:
+                _wait = _wait / 2 > MinWait ? _wait / 2 : MinWait;
                 AskForMail();
                 break;
             // Several retries could crowd each other out of a slow line. The answer to another post sends the rest.
@@ -236,10 +236,10 @@ public sealed class ConnectionMachine(
                 else
                     Attach(challenge);
                 break;
-            case (SessionProtocol.Posted post, SessionProtocol.Heard heard):
+            case (SessionProtocol.Posted post, SessionProtocol.Acknowledged heard):
                 OnHeard(post, heard);
                 break;
-            case (SessionProtocol.MailWanted, SessionProtocol.Mail mail):
+            case (SessionProtocol.MailRequested, SessionProtocol.Mail mail):
                 OnMail(mail, answered.Uptime);
                 break;
             case (_, SessionProtocol.Broken) when _wanted is null:
@@ -258,7 +258,7 @@ public sealed class ConnectionMachine(
         }
     }
 
-    private void OnHeard(SessionProtocol.Posted post, SessionProtocol.Heard heard)
+    private void OnHeard(SessionProtocol.Posted post, SessionProtocol.Acknowledged heard)
     {
         Close(post);
         _outbox.Heard(heard.Number);
@@ -287,7 +287,7 @@ public sealed class ConnectionMachine(
             Retry(NewSession(), expired);
             return;
         }
-        _wait = _wait + ShortestWait < LongestWait ? _wait + ShortestWait : LongestWait;
+        _wait = _wait + MinWait < MaxWait ? _wait + MinWait : MaxWait;
         if (mail.Messages.All(Take))
             AskForMail();
         else
@@ -308,9 +308,9 @@ public sealed class ConnectionMachine(
         _logged = null;
     }
 
-    private void Retry(SessionProtocol.ISessionQuestion question, Fault trouble)
+    private void Retry(SessionProtocol.ISessionQuestion question, Fault problem)
     {
-        Log(trouble);
+        Log(problem);
         AskLater(question);
     }
 
@@ -320,7 +320,7 @@ public sealed class ConnectionMachine(
             Effects.Warn("{Fault}", twins);
         if (_losses.AreFrequent)
         {
-            _pause = LongestPause;
+            _pause = MaxPause;
             AskLater(NewSession());
         }
         else
@@ -332,10 +332,10 @@ public sealed class ConnectionMachine(
     {
         Span<byte> jitter = stackalloc byte[1];
         random.Fill(jitter);
-        var (least, most) = _logged?.Fault.Number == RuntimeFaults.ProxyLoginNeeded
-            ? (FirstLoginPause, LongestLoginPause)
-            : (Pause, LongestPause);
-        var pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks, least.Ticks, most.Ticks));
+        var (min, max) = _logged?.Fault.Number == RuntimeFaults.ProxyLoginNeeded
+            ? (FirstLoginPause, MaxLoginPause)
+            : (Pause, MaxPause);
+        var pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks, min.Ticks, max.Ticks));
         Effects.StartTimer(new AskAgain(question), pause * (0.5 + jitter[0] / 256.0));
         _pause = 2 * pause;
     }
@@ -419,7 +419,7 @@ public sealed class ConnectionMachine(
 
     private void AskForMail()
     {
-        var wanted = new SessionProtocol.MailWanted(hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
+        var wanted = new SessionProtocol.MailRequested(hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
         {
             Version = SoftwareVersion.Text,
         };
@@ -435,7 +435,7 @@ public sealed class ConnectionMachine(
                 if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
                     Effects.Send(Inbox, new InboxMessage(whole.Conversation, message, whole.Bytes.Length));
                 else
-                    Effects.Warn("A message of the hub cannot be read: {Reason}", PeerText.Safe(reason));
+                    Effects.Warn("A message of the hub cannot be read: {Reason}", UntrustedText.Safe(reason));
                 return true;
             case SessionStep.SessionRefused refused:
                 Effects.Warn("A message in the name of the hub is refused: {Reason}", refused.Reason);

@@ -15,7 +15,7 @@ public sealed class Download(Digest name, int length)
     private const int PieceBytes = 1 << 18;
 
     // On a slow line, a whole piece can take longer than the caller waits.
-    private const int LeastBytes = 1 << 14;
+    private const int MinBytes = 1 << 14;
 
     private byte[]? _bytes;
 
@@ -37,7 +37,7 @@ public sealed class Download(Digest name, int length)
     /// <param name="rest">Starts at the byte <see cref="Received"/>.</param>
     /// <param name="progressed">Called before each read of 16 to 256 KB.</param>
     /// <exception cref="IOException">The stream ended early. Call again with the new rest.</exception>
-    public async Task ReadAsync(Stream rest, Action progressed, CancellationToken stop)
+    public async Task ReadAsync(Stream rest, Action progressed, CancellationToken cancellationToken)
     {
         // The array is not zeroed first, because this would write all of the memory twice.
         var bytes = _bytes ??= Buffers?.Rent(length) ?? GC.AllocateUninitializedArray<byte>(length);
@@ -46,7 +46,7 @@ public sealed class Download(Digest name, int length)
             progressed();
             var piece = bytes.AsMemory(Received, Math.Min(PieceBytes, length - Received));
             var count = await rest.ReadAtLeastAsync(
-                piece, Math.Min(piece.Length, LeastBytes), throwOnEndOfStream: false, stop);
+                piece, Math.Min(piece.Length, MinBytes), throwOnEndOfStream: false, cancellationToken);
             Received += count > 0 ? count : throw new EndOfStreamException("The connection ended early.");
             Progress?.Report(Received, length);
         }

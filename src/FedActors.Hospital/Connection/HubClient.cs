@@ -23,35 +23,35 @@ public sealed class HubClient : IHubClient
     private const int PieceBytes = 1 << 18;
 
     // An honest answer holds one batch of about 100 kB.
-    private const int LongestAnswer = 1 << 20;
+    private const int MaxAnswerLength = 1 << 20;
 
     // From one piece of a file to the next.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
     private readonly ImmutableArray<HostPort> _hubs;
     private readonly Func<HttpClient> _open;
     private readonly Lock _gate = new();
-    private readonly Admission _admission;
+    private readonly PeerAuthorization _admission;
     private readonly HubProxy _proxy;
     private readonly TimeProvider _clock;
-    private (HttpClient Client, SitePublicKey HubKey) _http;
+    private (HttpClient Client, SigningPublicKey HubKey) _http;
     private volatile Fault? _stranger;
 
     /// <param name="hubs">The hub's nodes.</param>
     /// <param name="isMember">Whether the hospital is a member of the hub's cluster.</param>
     /// <exception cref="FaultException">FA-7136: the proxy's password cannot be read.</exception>
     public HubClient(
-        MemberIdentity identity, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock,
+        MemberIdentity identity, ImmutableArray<HostPort> hubs, ProxyOptions proxy, TimeProvider clock,
         bool isMember = false)
     {
         _hubs = hubs;
         _clock = clock;
         Leader = new LeaderLocator(() => hubs, ProbeAsync, clock) { AlwaysProbes = isMember };
         _proxy = new HubProxy(proxy);
-        var own = new OwnCertificate(identity);
-        _admission = new Admission(identity, member => member.Role == Role.Hub, clock);
+        var own = new LocalCertificate(identity);
+        _admission = new PeerAuthorization(identity, member => member.Role == Role.Hub, clock);
         _open = () => new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
@@ -101,10 +101,11 @@ public sealed class HubClient : IHubClient
     }
 
     public Task<IWireMessage> AskAsync(
-        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop) =>
-        AskAsync(call => PostAsync(call, question), timeout, stop);
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AskAsync(call => PostAsync(call, question), timeout, cancellationToken);
 
-    public Task FetchAsync(Download file, CancellationToken stop) => RepeatAsync(() => file.Received, async call =>
+    public Task FetchAsync(Download file, CancellationToken cancellationToken) =>
+        RepeatAsync(() => file.Received, async call =>
     {
         using var request = RequestTo(call.Address, HttpMethod.Get, $"files/{file.Name}");
         request.Headers.Range = new RangeHeaderValue(file.Received, null);
@@ -112,9 +113,9 @@ public sealed class HubClient : IHubClient
         await using var body = await response.Content.ReadAsStreamAsync(call.Token);
         await file.ReadAsync(body, () => call.CancelAfter(Timeout), call.Token);
         return true;
-    }, stop);
+    }, cancellationToken);
 
-    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop)
+    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken)
     {
         var next = 0L;
         return RepeatAsync(() => next, async call =>
@@ -131,12 +132,13 @@ public sealed class HubClient : IHubClient
                     ? byHub
                     : throw Unreadable(call.Address, "The hub does not say which byte it expects.");
             return false;
-        }, stop);
+        }, cancellationToken);
     }
 
     /// <summary>Reads one part of a file that travels with a job. Null if the hub lacks the file.</summary>
     /// <exception cref="HubException">The transfer has failed.</exception>
-    public Task<byte[]?> FetchPartAsync(string study, AttachedFile file, int part, CancellationToken stop) =>
+    public Task<byte[]?> FetchPartAsync(
+        string study, AttachedFile file, int part, CancellationToken cancellationToken) =>
         CallAsync(async call =>
         {
             using var request = RequestTo(call.Address, HttpMethod.Get, $"files/{study}/{file.Sha256}/{part}");
@@ -148,7 +150,7 @@ public sealed class HubClient : IHubClient
             await using var body = await response.Content.ReadAsStreamAsync(call.Token);
             await download.ReadAsync(body, () => call.CancelAfter(Timeout), call.Token);
             return download.Bytes;
-        }, Timeout, stop);
+        }, Timeout, cancellationToken);
 
     /// <summary>Asks one node for its status.</summary>
     /// <exception cref="HubException">The node cannot be reached, or refuses this hospital.</exception>
@@ -161,15 +163,16 @@ public sealed class HubClient : IHubClient
             using var response = await SendAsync(node, request, timeout.Token);
             return await NodeStatus.ReadAsync(response, timeout.Token);
         }
-        catch (Exception e) when (TroubleOf(node, e) is { } trouble)
+        catch (Exception e) when (ProblemOf(node, e) is { } problem)
         {
-            throw trouble;
+            throw problem;
         }
     }
 
     /// <summary>Asks the leader a question, over any transport.</summary>
     internal async Task<IWireMessage> AskAsync(
-        Func<LeaderCall, Task<IWireMessage>> exchange, TimeSpan timeout, CancellationToken stop, bool isRepeated = false)
+        Func<LeaderCall, Task<IWireMessage>> exchange, TimeSpan timeout, CancellationToken cancellationToken,
+        bool isRepeated = false)
     {
         try
         {
@@ -177,18 +180,19 @@ public sealed class HubClient : IHubClient
             {
                 var answer = await exchange(call);
                 return answer is SessionProtocol.NotLeading ? throw NoLeader() : answer;
-            }, timeout, stop);
+            }, timeout, cancellationToken);
         }
         catch (HubException e) when (e.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
         {
-            return await AskAsync(exchange, timeout, stop, isRepeated: true);
+            return await AskAsync(exchange, timeout, cancellationToken, isRepeated: true);
         }
     }
 
     // Every message and every file takes this way. So they all go to the same node.
-    private async Task<T> CallAsync<T>(Func<LeaderCall, Task<T>> request, TimeSpan timeout, CancellationToken stop)
+    private async Task<T> CallAsync<T>(
+        Func<LeaderCall, Task<T>> request, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        using var call = await Leader.BeginAsync(stop);
+        using var call = await Leader.BeginAsync(cancellationToken);
         if (!call.HasLeader)
             throw NoLeader();
         call.CancelAfter(timeout);
@@ -196,19 +200,21 @@ public sealed class HubClient : IHubClient
         {
             return await request(call);
         }
-        catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(call.Address, e) is { } trouble)
+        catch (Exception e)
+            when (!cancellationToken.IsCancellationRequested && ProblemOf(call.Address, e) is { } problem)
         {
             if (call.IsReplaced)
                 throw new HubException(new Fault(JobFaults.HubNotReady, "Another node has replaced this leader.",
                     $"{call.Address}", "Do nothing. The hospital calls the new leader."));
             Leader.Invalidate();
-            throw trouble;
+            throw problem;
         }
     }
 
     // Tries again until the transfer returns true, or until the hub refuses it. Every new try follows a pause, so
     // that no answer of the hub makes the hospital spin.
-    private async Task RepeatAsync(Func<long> done, Func<LeaderCall, Task<bool>> transfer, CancellationToken stop)
+    private async Task RepeatAsync(
+        Func<long> done, Func<LeaderCall, Task<bool>> transfer, CancellationToken cancellationToken)
     {
         var pause = Pause;
         var last = -1L;
@@ -216,16 +222,16 @@ public sealed class HubClient : IHubClient
         {
             try
             {
-                if (await CallAsync(transfer, Timeout, stop))
+                if (await CallAsync(transfer, Timeout, cancellationToken))
                     return;
             }
             catch (HubException e) when (!e.IsFinal)
             {
                 // The connection's messages report the trouble.
             }
-            pause = done() > last ? Pause : Min(2 * pause, LongestPause);
+            pause = done() > last ? Pause : Min(2 * pause, MaxPause);
             last = Math.Max(last, done());
-            await Task.Delay(pause, _clock, stop);
+            await Task.Delay(pause, _clock, cancellationToken);
         }
     }
 
@@ -236,16 +242,17 @@ public sealed class HubClient : IHubClient
         request.Content = new ByteArrayContent(WireSerializer.Write(question));
         using var response = await SendAsync(call.Address, request, call.Token);
         var kind = response.Headers.TryGetValues(HubHeaders.Kind, out var kinds) ? kinds.Single() : "";
-        await response.Content.LoadIntoBufferAsync(LongestAnswer, call.Token);
+        await response.Content.LoadIntoBufferAsync(MaxAnswerLength, call.Token);
         return WireSerializer.Read(kind, await response.Content.ReadAsByteArrayAsync(call.Token));
     }
 
     private static HttpRequestMessage RequestTo(HostPort hub, HttpMethod method, string path) =>
         new(method, $"https://{hub}/v1/{path}") { Version = HttpVersion.Version11 };
 
-    private async Task<HttpResponseMessage> SendAsync(HostPort hub, HttpRequestMessage request, CancellationToken stop)
+    private async Task<HttpResponseMessage> SendAsync(
+        HostPort hub, HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
+        var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
         if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.Conflict)
             return response;
         using var _ = response;
@@ -306,7 +313,7 @@ public sealed class HubClient : IHubClient
         "Check that hub and hospital run the same version of FedActors."));
 
     /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
-    private HubException? TroubleOf(HostPort hub, Exception failure)
+    private HubException? ProblemOf(HostPort hub, Exception failure)
     {
         var firewall = $"the firewall allows outgoing connections to {hub}";
         const string IfMoved = "If the hub has moved, import the newest members file, and restart this node.";
@@ -316,17 +323,17 @@ public sealed class HubClient : IHubClient
             HttpRequestException { InnerException: HubException own } => own,
             // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
             HttpRequestException or OperationCanceledException when AddressOfProxyTo(hub) is { Scheme: "https" } =>
-                Trouble(RuntimeFaults.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
+                Problem(RuntimeFaults.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
                     "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
                     isFinal: true),
             // The exception's message has the proxy's address with its password.
             HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } tunnel =>
                 (int?)tunnel.StatusCode switch
                 {
-                    407 or 401 => Trouble(RuntimeFaults.ProxyLoginNeeded,
+                    407 or 401 => Problem(RuntimeFaults.ProxyLoginNeeded,
                         $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
-                    var status => Trouble(RuntimeFaults.HubUnreachable,
+                    var status => Problem(RuntimeFaults.HubUnreachable,
                         $"The proxy {ProxyTo(hub)} does not connect to the hub."
                             + (status is not null ? $" Its answer has the status {status}." : ""),
                         "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
@@ -338,27 +345,27 @@ public sealed class HubClient : IHubClient
             {
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
             } http when ProxyTo(hub) is { } proxy =>
-                Trouble(RuntimeFaults.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
+                Problem(RuntimeFaults.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
                     $"Check {_proxy.Setting}, and that the proxy runs."),
             HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
-                Trouble(RuntimeFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
+                Problem(RuntimeFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
                     "Check the name. If only a proxy can reach the internet, set node.hospital.proxy. " + IfMoved),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
-                Trouble(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
+                Problem(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
                     "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
                         + "is revoked. Ask the federation's office."),
-            HttpRequestException http => Trouble(RuntimeFaults.HubUnreachable,
+            HttpRequestException http => Problem(RuntimeFaults.HubUnreachable,
                 $"The hub does not answer: {Cause(http)}.",
                 $"Check that the hub runs, and that {firewall}. {IfMoved}"),
-            OperationCanceledException => Trouble(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
+            OperationCanceledException => Problem(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
                 $"Check that the hub runs, and that {firewall}. {IfMoved}"),
-            IOException or SerializationException => Trouble(RuntimeFaults.HubUnreachable,
+            IOException or SerializationException => Problem(RuntimeFaults.HubUnreachable,
                 $"The connection to the hub failed: {Cause(failure)}.", $"Check that {firewall}."),
             _ => null,
         };
 
-        HubException Trouble(FaultNumber number, string what, string fix, bool isFinal = false)
+        HubException Problem(FaultNumber number, string what, string fix, bool isFinal = false)
         {
             if (ProxyTo(hub) is { } via && !what.Contains(via, StringComparison.Ordinal))
                 fix = $"The connection passes the proxy {via}, which can be the cause. {fix}";
@@ -366,7 +373,8 @@ public sealed class HubClient : IHubClient
         }
 
         // The message can quote a proxy's answer.
-        static string Cause(Exception e) => PeerText.Safe(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
+        static string Cause(Exception e) =>
+            UntrustedText.Safe(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
     }
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;

@@ -22,10 +22,11 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
     /// <param name="Roster">The current list of members.</param>
     /// <param name="Hub">How the hub is reached.</param>
     public sealed record ConnectionSettings(
-        HospitalId Hospital, SiteKey Key, Func<Roster> Roster, IHubClient Hub, IRandomSource Random, TimeProvider Clock)
+        HospitalId Hospital, SigningKey Key, Func<Roster> Roster, IHubClient Hub, IRandomSource Random,
+        TimeProvider Clock)
     {
         /// <summary>Learns whether the hub answers; null if nobody asks for that.</summary>
-        public HubContact? Contact { get; init; }
+        public HubConnectivity? Connectivity { get; init; }
 
         /// <summary>Fetches and accepts the hub's members file. It throws <see cref="FaultException"/> if it cannot.
         /// </summary>
@@ -35,11 +36,11 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
         public Func<Fault?> CheckExpiry { get; init; } = () => null;
 
         /// <summary>Receives the hub's time whenever the hub answers, also if the clocks differ.</summary>
-        public Action<DateTimeOffset> HearTime { get; init; } = _ => { };
+        public Action<DateTimeOffset> ReportTime { get; init; } = _ => { };
     }
 
     private readonly CancellationTokenSource _stopped = new();
-    private readonly Backlog _backlog = new(settings.Clock);
+    private readonly MailboxBackpressure _backlog = new(settings.Clock);
     private readonly long _started = settings.Clock.GetTimestamp();
 
     private TimeSpan Uptime => settings.Clock.GetElapsedTime(_started);
@@ -59,10 +60,10 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
 
     protected override void OnReceive(object message)
     {
-        if (message is MembersWatch.Changed)
+        if (message is MembersFileWatcher.Changed)
             message = new ConnectionMachine.MembersChanged();
         base.OnReceive(message);
-        settings.Contact?.MarkTrouble(((ConnectionMachine)Machine).Trouble);
+        settings.Connectivity?.MarkProblem(((ConnectionMachine)Machine).Problem);
     }
 
     protected override void CarryOut(Effect effect)
@@ -83,10 +84,10 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
                 Host.Start(start.Child, Akka.Actor.Props.Create<HubInbox>(settings, agent, _backlog));
                 break;
             case ConnectionMachine.ReportHubTime hub:
-                settings.HearTime(hub.At);
+                settings.ReportTime(hub.At);
                 break;
             case ConnectionMachine.MarkHeard heard:
-                settings.Contact?.MarkHeard(heard.At);
+                settings.Connectivity?.MarkHeard(heard.At);
                 break;
             default:
                 base.CarryOut(effect);

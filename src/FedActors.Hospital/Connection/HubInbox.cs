@@ -35,11 +35,11 @@ internal sealed class HubInbox : ReceiveActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HubConnection.ConnectionSettings _settings;
     private readonly IActorRef _agent;
-    private readonly Backlog _backlog;
+    private readonly MailboxBackpressure _backlog;
     private readonly Dictionary<string, Transfer> _downloads = [];
     private readonly Dictionary<string, Transfer> _uploads = [];
 
-    public HubInbox(HubConnection.ConnectionSettings settings, IActorRef agent, Backlog backlog)
+    public HubInbox(HubConnection.ConnectionSettings settings, IActorRef agent, MailboxBackpressure backlog)
     {
         _settings = settings;
         _agent = agent;
@@ -81,7 +81,7 @@ internal sealed class HubInbox : ReceiveActor
     {
         switch (letter.Message)
         {
-            case SessionProtocol.FileWanted wanted:
+            case SessionProtocol.FileRequested wanted:
                 BeginUpload(wanted);
                 return;
             case ICarriesPayload message
@@ -130,7 +130,7 @@ internal sealed class HubInbox : ReceiveActor
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.
-    private void BeginUpload(SessionProtocol.FileWanted wanted)
+    private void BeginUpload(SessionProtocol.FileRequested wanted)
     {
         if (_uploads.Values.FirstOrDefault(upload => upload.File == wanted.File) is not { } known)
             return;
@@ -150,9 +150,9 @@ internal sealed class HubInbox : ReceiveActor
         {
             await _settings.Hub.SendAsync(transfer.File, bytes.Length, ReadPiece, transfer.Stop.Token);
         }
-        catch (HubException trouble)
+        catch (HubException problem)
         {
-            _log.Warning("A file of {RoundId} did not reach the hub: {Fault}", transfer.Message.Id, trouble.Fault);
+            _log.Warning("A file of {RoundId} did not reach the hub: {Fault}", transfer.Message.Id, problem.Fault);
         }
 
         ByteString ReadPiece(long offset)
@@ -182,7 +182,7 @@ internal sealed class HubInbox : ReceiveActor
         }
 
         _downloads.GetValueOrDefault(job)?.Stop.Cancel();
-        if (!_downloads.ContainsKey(job) && _downloads.Count >= HospitalMachine.MostJobs)
+        if (!_downloads.ContainsKey(job) && _downloads.Count >= HospitalMachine.MaxJobs)
             return;
         _downloads[job] = transfer;
         var progress = LogProgress($"Downloading a file of {transfer.Message.Id}");
@@ -194,9 +194,9 @@ internal sealed class HubInbox : ReceiveActor
     }
 
     // The tag of a sum finds every changed byte. Its SHA-256 would add nothing, and cost a tenth of a large round.
-    private async Task<byte[]> DownloadAsync(Download file, bool isSum, CancellationToken stop)
+    private async Task<byte[]> DownloadAsync(Download file, bool isSum, CancellationToken cancellationToken)
     {
-        await _settings.Hub.FetchAsync(file, stop);
+        await _settings.Hub.FetchAsync(file, cancellationToken);
         if (file.Bytes is { } bytes && (isSum || Digest.Of(bytes) == file.Name))
             return bytes;
         throw new InvalidDataException("The file arrived damaged.");

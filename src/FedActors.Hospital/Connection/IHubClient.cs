@@ -9,15 +9,16 @@ public interface IHubClient : IDisposable
 {
     /// <summary>Asks the hub a question.</summary>
     /// <param name="timeout">How long the answer may take.</param>
-    Task<IWireMessage> AskAsync(SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop);
+    Task<IWireMessage> AskAsync(
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken cancellationToken);
 
     /// <summary>Reads a file of the hub. After an interruption, continues with the first missing byte.</summary>
-    Task FetchAsync(Download file, CancellationToken stop);
+    Task FetchAsync(Download file, CancellationToken cancellationToken);
 
     /// <summary>Sends a file to the hub, which has requested it. After an interruption, continues with the first byte
     /// that the hub misses.</summary>
     /// <param name="pieceAt">Returns the bytes from an offset on, at least one.</param>
-    Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop);
+    Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken);
 }
 
 /// <summary>Why the hub cannot be reached, or refuses a request.</summary>

@@ -19,7 +19,7 @@ namespace FedActors.Hospital.Consoles;
 public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider clock, ILogger<HospitalConsole> log)
     : IConsole
 {
-    private readonly KeptResults _results = new(hospital.Started.Data);
+    private readonly ResultStore _results = new(hospital.Started.Data);
 
     public string Site => hospital.Identity.Name;
 
@@ -29,7 +29,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         new("Privacy budget", "budget"), new("Health", "health"),
     ];
 
-    public string? Alarm => hospital.Contact.FindFault(clock.GetUtcNow()) is null
+    public string? Alarm => hospital.Connectivity.FindFault(clock.GetUtcNow()) is null
         ? null
         : "The hub is unreachable, so no new study arrives. Your decisions still count at once.";
 
@@ -38,21 +38,21 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     public void MapPages(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/", ShowInbox);
-        routes.MapGet("/studies", (Visit visit) =>
-            visit.Show<HospitalStudiesPage>("Studies", UseFirstFile(visit).ListStudies()));
+        routes.MapGet("/studies", (ConsoleRequest request) =>
+            request.Show<HospitalStudiesPage>("Studies", UseFirstFile(request).ListStudies()));
         routes.MapGet("/releases", ShowReleases);
         routes.MapGet("/releases/all.csv", SendReleases);
         routes.MapGet("/datasets", ShowDatasetsAsync);
         routes.MapGet("/budget", ShowBudget);
         routes.MapGet("/health", ShowHealthAsync);
-        routes.MapPost("/incidents/{number:int}/acknowledge", (Visit visit, int number) =>
+        routes.MapPost("/incidents/{number:int}/acknowledge", (ConsoleRequest visit, int number) =>
         {
             UseFirstFile(visit).Acknowledge(number, visit.ReadReason());
             return visit.GoTo("");
         });
         var study = routes.MapGroup("/studies/{study}");
         study.MapGet("", ShowStudy);
-        study.MapGet("/approval", (Visit visit, string study) =>
+        study.MapGet("/approval", (ConsoleRequest visit, string study) =>
             visit.Show<ApprovalSheet>($"Study {study}", UseCurrentFile(visit).Review(study)));
         study.MapGet("/jobs/{job}", ShowJob);
         study.MapGet("/jobs/{job}/report", ShowReport);
@@ -60,25 +60,25 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         study.MapPost("/renew", Renew);
         study.MapPost("/close", Close);
         // Nothing may keep an officer from a withdrawal, not even a node file with a fault.
-        study.MapPost("/refuse", (Visit visit, string study) =>
+        study.MapPost("/refuse", (ConsoleRequest visit, string study) =>
         {
             UseFirstFile(visit).Decisions.Refuse(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
-        study.MapPost("/refuse-amendment", (Visit visit, string study) =>
+        study.MapPost("/refuse-amendment", (ConsoleRequest visit, string study) =>
         {
             UseFirstFile(visit).Decisions.RefuseAmendment(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
         study.MapPost("/findings/check", CheckFinding);
         study.MapPost("/findings/reopen", ReopenFinding);
-        study.MapPost("/jobs/{job}/release", (Visit visit, string study, string job) =>
+        study.MapPost("/jobs/{job}/release", (ConsoleRequest visit, string study, string job) =>
         {
             UsePage(visit).Decisions.Release(study, job);
             return visit.GoTo($"studies/{study}");
         });
         study.MapPost("/jobs/{job}/approve", ApproveJob);
-        study.MapPost("/jobs/{job}/refuse", (Visit visit, string study, string job) =>
+        study.MapPost("/jobs/{job}/refuse", (ConsoleRequest visit, string study, string job) =>
         {
             UseFirstFile(visit).Decisions.DecideJob(study, job, isApproved: false, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
@@ -86,16 +86,16 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     // The node file as it was at the start. It cannot have a fault.
-    private DataOfficer UseFirstFile(Visit visit) => CreateOfficer(Started, visit);
+    private DataOfficer UseFirstFile(ConsoleRequest request) => CreateOfficer(Started, request);
 
     // Datasets and opt-outs can change while the node runs.
-    private DataOfficer UseCurrentFile(Visit visit) => CreateOfficer(ReadNode(), visit);
+    private DataOfficer UseCurrentFile(ConsoleRequest request) => CreateOfficer(ReadNode(), request);
 
     // An approval counts only for what its page has shown.
-    private DataOfficer UsePage(Visit visit) => CreateOfficer(ReadNode(), visit, visit.Read("seen"));
+    private DataOfficer UsePage(ConsoleRequest request) => CreateOfficer(ReadNode(), request, request.Read("seen"));
 
-    private DataOfficer CreateOfficer(HospitalNode node, Visit visit, string? seen = null) =>
-        new(node, visit.Person, clock) { IsInBrowser = true, Seen = seen, Log = LogDeletion };
+    private DataOfficer CreateOfficer(HospitalNode node, ConsoleRequest request, string? seen = null) =>
+        new(node, request.Person, clock) { IsInBrowser = true, Seen = seen, Log = LogDeletion };
 
     private void LogDeletion(string text) => log.LogInformation("{Deletion}", text);
 
@@ -105,67 +105,67 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         return Started with { Settings = Started.Settings with { Datasets = now.Datasets, OptedOut = now.OptedOut } };
     }
 
-    private IResult Approve(Visit visit, string study)
+    private IResult Approve(ConsoleRequest request, string study)
     {
-        UsePage(visit).Decisions.Approve(study, AcceptsDifference(visit));
-        return visit.GoTo($"studies/{study}");
+        UsePage(request).Decisions.Approve(study, AcceptsDifference(request));
+        return request.GoTo($"studies/{study}");
     }
 
-    private IResult Renew(Visit visit, string study)
+    private IResult Renew(ConsoleRequest request, string study)
     {
-        UsePage(visit).Decisions.Renew(study, AcceptsDifference(visit));
-        return visit.GoTo($"studies/{study}");
+        UsePage(request).Decisions.Renew(study, AcceptsDifference(request));
+        return request.GoTo($"studies/{study}");
     }
 
-    private IResult Close(Visit visit, string study)
+    private IResult Close(ConsoleRequest request, string study)
     {
-        UseFirstFile(visit).Retention.Close(study, SnapshotRetention.ReadDate(visit.Read("today")));
-        return visit.GoTo($"studies/{study}");
+        UseFirstFile(request).Retention.Close(study, SnapshotRetention.ReadDate(request.Read("today")));
+        return request.GoTo($"studies/{study}");
     }
 
-    private IResult ApproveJob(Visit visit, string study, string job)
+    private IResult ApproveJob(ConsoleRequest request, string study, string job)
     {
-        UsePage(visit).Decisions.DecideJob(study, job, isApproved: true, reason: "");
-        return visit.GoTo($"studies/{study}");
+        UsePage(request).Decisions.DecideJob(study, job, isApproved: true, reason: "");
+        return request.GoTo($"studies/{study}");
     }
 
-    private IResult CheckFinding(Visit visit, string study)
+    private IResult CheckFinding(ConsoleRequest request, string study)
     {
-        UsePage(visit).Findings.Check(study, visit.Read("column"), visit.ReadReason());
-        return visit.GoTo($"studies/{study}");
+        UsePage(request).Findings.Check(study, request.Read("column"), request.ReadReason());
+        return request.GoTo($"studies/{study}");
     }
 
-    private IResult ReopenFinding(Visit visit, string study)
+    private IResult ReopenFinding(ConsoleRequest request, string study)
     {
-        UseFirstFile(visit).Findings.Reopen(study, visit.Read("column"));
-        return visit.GoTo($"studies/{study}");
+        UseFirstFile(request).Findings.Reopen(study, request.Read("column"));
+        return request.GoTo($"studies/{study}");
     }
 
     // A fault in the node file must not hide the page with the withdrawal.
-    private StudyReview Look(Visit visit, string study)
+    private StudyReview Look(ConsoleRequest request, string study)
     {
         try
         {
-            return UseCurrentFile(visit).Glance(study);
+            return UseCurrentFile(request).Glance(study);
         }
         catch (FaultException)
         {
-            return UseFirstFile(visit).Glance(study);
+            return UseFirstFile(request).Glance(study);
         }
     }
 
-    private static bool AcceptsDifference(Visit visit) => visit.Read("accept-difference") == "on";
+    private static bool AcceptsDifference(ConsoleRequest request) => request.Read("accept-difference") == "on";
 
     private ReleaseFile Releases => field ??= new(Started.Data, clock);
 
     private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(Started));
 
-    private IResult ShowInbox(Visit visit)
+    private IResult ShowInbox(ConsoleRequest request)
     {
-        var officer = UseFirstFile(visit);
+        var officer = UseFirstFile(request);
         var model = new InboxPage.Model(
             officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasRejection, officer.FindOldCopy());
-        return visit.Show<InboxPage>("Inbox", model);
+        return request.Show<InboxPage>("Inbox", model);
     }
 
     // The page of releases explains a record that cannot be read.
@@ -181,12 +181,12 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         }
     }
 
-    private IResult ShowStudy(Visit visit, string study) =>
-        visit.Show<HospitalStudyPage>($"Study {study}", new HospitalStudyPage.Model(Look(visit, study), _results));
+    private IResult ShowStudy(ConsoleRequest request, string study) =>
+        request.Show<HospitalStudyPage>($"Study {study}", new HospitalStudyPage.Model(Look(request, study), _results));
 
-    private IResult ShowJob(Visit visit, string study, string job)
+    private IResult ShowJob(ConsoleRequest request, string study, string job)
     {
-        var review = Look(visit, study);
+        var review = Look(request, study);
         var name = $"{study}.{job}";
         var result = _results.Find(name);
         var test = Snapshots.FindEvaluation(name);
@@ -194,13 +194,14 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         {
             Failure = _results.FindFailure(name),
         };
-        return visit.Show<HospitalJobPage>($"Job {job}", model);
+        return request.Show<HospitalJobPage>($"Job {job}", model);
     }
 
-    private IResult ShowReport(Visit visit, string study, string job)
+    private IResult ShowReport(ConsoleRequest request, string study, string job)
     {
-        var known = hospital.Book.Read().FindJob($"{study}.{job}") ?? throw new FaultException(Visit.UnknownPage);
-        return visit.ShowReport(_results.Find(known.Name) ?? throw new FaultException(Visit.UnknownPage));
+        var known = hospital.StudyLog.Read().FindJob($"{study}.{job}")
+            ?? throw new FaultException(ConsoleRequest.UnknownPage);
+        return request.ShowReport(_results.Find(known.Name) ?? throw new FaultException(ConsoleRequest.UnknownPage));
     }
 
     private ReleaseListing ReadReleases(string? study, bool keepsEntries)
@@ -210,7 +211,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         return listing;
     }
 
-    private IResult ShowReleases(Visit visit, string? study) => visit.Show<ReleasesPage>(
+    private IResult ShowReleases(ConsoleRequest request, string? study) => request.Show<ReleasesPage>(
         "What left the hospital", new ReleasesPage.Model(study, ReadReleases(study, keepsEntries: false)));
 
     private IResult SendReleases(string? study)
@@ -220,24 +221,24 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         return Results.File(Encoding.UTF8.GetBytes($"{text}"), "text/csv", "releases.csv");
     }
 
-    private async Task<IResult> ShowDatasetsAsync(Visit visit, bool check = false)
+    private async Task<IResult> ShowDatasetsAsync(ConsoleRequest request, bool check = false)
     {
         var node = ReadNode();
         var checks = check ? await hospital.CheckDatasetsAsync(node) : hospital.Datasets;
-        var studies = CreateOfficer(node, visit).ListStudies();
-        return visit.Show<HospitalDatasetsPage>(
+        var studies = CreateOfficer(node, request).ListStudies();
+        return request.Show<HospitalDatasetsPage>(
             "Datasets", new HospitalDatasetsPage.Model(node, checks, check, studies));
     }
 
-    private IResult ShowBudget(Visit visit) =>
-        visit.Show<BudgetPage>(
-            "Privacy budget", new BudgetPage.Model(hospital.Privacy, UseFirstFile(visit).ListStudies()));
+    private IResult ShowBudget(ConsoleRequest request) =>
+        request.Show<BudgetPage>(
+            "Privacy budget", new BudgetPage.Model(hospital.Privacy, UseFirstFile(request).ListStudies()));
 
-    private async Task<IResult> ShowHealthAsync(Visit visit, bool doctor = false)
+    private async Task<IResult> ShowHealthAsync(ConsoleRequest request, bool doctor = false)
     {
         var findings = doctor ? await hospital.ExamineAsync() : null;
-        var faults = await hospital.CheckHealthAsync(visit.Cancel);
-        var model = new HealthPage.Model(faults, hospital.Identity, hospital.Contact.HeardAt, findings);
-        return visit.Show<HealthPage>("Health", model);
+        var faults = await hospital.CheckHealthAsync(request.CancellationToken);
+        var model = new HealthPage.Model(faults, hospital.Identity, hospital.Connectivity.HeardAt, findings);
+        return request.Show<HealthPage>("Health", model);
     }
 }

@@ -18,23 +18,23 @@ public interface IRunningHospital
 
     MemberIdentity Identity { get; }
 
-    StudyBookFile Book { get; }
+    StudyLogFile StudyLog { get; }
 
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
-    SitePrivacy? Privacy { get; }
+    HospitalPrivacyOptions? Privacy { get; }
 
     /// <summary>What the check of each dataset found at the node's start.</summary>
     ImmutableArray<CheckedDataset> Datasets { get; }
 
     /// <summary>Whether the hub answers.</summary>
-    HubContact Contact { get; }
+    HubConnectivity Connectivity { get; }
 
     /// <summary>Checks all rows of these datasets now.</summary>
     Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node);
 
     /// <summary>Why the node cannot do its work; empty if it can.</summary>
-    Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancel);
+    Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancellationToken);
 
     /// <summary>Runs the checks of <c>fedactors doctor</c>.</summary>
-    Task<IReadOnlyList<Finding>> ExamineAsync();
+    Task<IReadOnlyList<DoctorFinding>> ExamineAsync();
 }

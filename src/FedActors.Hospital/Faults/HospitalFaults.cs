@@ -141,13 +141,13 @@ public static class HospitalFaults
     /// line could be a withdrawal, so the hospital releases nothing.</summary>
     /// <remedy>Run the officer's commands as the user that runs the node. Restore a damaged file from a backup. The
     /// node needs no restart.</remedy>
-    public static readonly FaultNumber StudyBookUnusable = new(8111, ExitCode.Failed);
+    public static readonly FaultNumber StudyLogUnusable = new(8111, ExitCode.Failed);
 
     /// <summary>Since an earlier snapshot, 1 to 19 patients have joined, have left, or have other values. Each of the
     /// three counts is tested alone. Or most patients are gone. Two results without noise can reveal the values of
     /// these patients. Nothing was approved.</summary>
     /// <remedy>Wait until more patients differ. If you accept the risk, repeat the command with
-    /// <c>--accept-difference</c>. The book of studies records that.</remedy>
+    /// <c>--accept-difference</c>. The study log records that.</remedy>
     public static readonly FaultNumber SnapshotsDiffer = new(8112, ExitCode.Refused);
 
     /// <summary>The node has another privacy ledger than before. A new ledger begins with nothing spent, so no job with
@@ -183,7 +183,7 @@ public static class HospitalFaults
     /// restart.</remedy>
     public static readonly FaultNumber JobFilesUnusable = new(8202, ExitCode.Failed);
 
-    /// <summary>The hub or another hospital has shown a head that this node has signed, and the node's book of studies
+    /// <summary>The hub or another hospital has shown a head that this node has signed, and the node's study log
     /// or its release record lacks it. So the node runs from an [old copy](backup.md#an-old-copy-of-a-disk) of its
     /// disk. A withdrawal, an opt-out or a stricter policy may be lost. No earlier approval counts.</summary>
     /// <remedy>Follow [A virtual machine is restored](operator.md#a-virtual-machine-is-restored). The node is ready

@@ -67,7 +67,8 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     // Otherwise a researcher could hold a script back until the approval. A study arrives shortly before its files.
     public void RequireReadable(ScriptSources sources)
     {
-        var mayWait = !officer.IsInBrowser && sources.FindMissing() is not null && OfficerLink.IsRunning(officer.Node);
+        var mayWait = !officer.IsInBrowser && sources.FindMissing() is not null
+            && OfficerLoginLink.IsRunning(officer.Node);
         for (var poll = 0; mayWait && poll < MaxSourcePolls && sources.FindMissing() is not null; poll++)
             Thread.Sleep(DataOfficer.PollInterval);
         if (sources.FindObstacle() is { } unread)
@@ -82,7 +83,7 @@ internal sealed class ApprovalChecks(DataOfficer officer)
         if (plan.Budget is null)
             return 0;
         if (officer.Node.ReadPolicy() is not { } policy)
-            return SiteFacts.NoPolicy;
+            return HospitalFacts.NoPolicy;
         if (policy.Understates(patients) is not { } fault)
             return policy.NominalPatients;
         throw new FaultException(fault with { Where = $"{officer.Node.Settings.Privacy!.Policy}: {fault.Where}" });

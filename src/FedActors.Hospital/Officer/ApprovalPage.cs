@@ -14,7 +14,7 @@ namespace FedActors.Hospital.Officer;
 /// <summary>One page about a study, for the data officer who must decide. For an amendment, it has only the difference.
 /// </summary>
 /// <param name="Verdict">Where the study stands at this hospital, as a word.</param>
-public sealed record ApprovalPage(string Study, int Version, string Verdict, ImmutableArray<Passage> Sections)
+public sealed record ApprovalPage(string Study, int Version, string Verdict, ImmutableArray<PageSection> Sections)
 {
     public const string WarningsHeading = "Warnings";
     public const string CommandsHeading = "How to decide, and how to stop";
@@ -24,7 +24,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public static ApprovalPage Write(StudyReview review)
     {
         var words = CreateWords(review, review.Asked);
-        Passage[] sections =
+        PageSection[] sections =
         [
             words.Access.Describe(review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed)),
             new(WarningsHeading, review.ListWarnings()),
@@ -41,19 +41,20 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     }
 
     /// <summary>Whether a page should make this section stand out.</summary>
-    public static bool IsUrgent(Passage section) =>
-        section.Heading == WarningsHeading || section.Heading.StartsWith(AccessWords.Heading, StringComparison.Ordinal);
+    public static bool IsUrgent(PageSection section) =>
+        section.Heading == WarningsHeading
+            || section.Heading.StartsWith(AccessLevelText.Heading, StringComparison.Ordinal);
 
     /// <summary>The style of a section in a browser; null for an ordinary one.</summary>
-    public static string? ChooseStyle(Passage section)
+    public static string? ChooseStyle(PageSection section)
     {
-        if (section.Heading == $"{AccessWords.Heading}: {EnumText.Of(AccessLevel.Trusted)}")
+        if (section.Heading == $"{AccessLevelText.Heading}: {EnumText.Of(AccessLevel.Trusted)}")
             return "note danger";
         return IsUrgent(section) ? "note" : null;
     }
 
     /// <summary>The page about one job: the study's access level with this job, and what the job asks.</summary>
-    public static ImmutableArray<Passage> Describe(StudyReview review, StudyJob job)
+    public static ImmutableArray<PageSection> Describe(StudyReview review, StudyJob job)
     {
         var version = review.Study.Signed;
         var words = CreateWords(review, version);
@@ -63,17 +64,17 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var refusal = review.CheckAccess(job) is { } beyond ? $"{beyond.Code}: {beyond.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
         var planning = $"Version {review.Asked.Plan.Version} plans ANOTHER job under this name";
-        Passage[] sections =
+        PageSection[] sections =
         [
             DescribeAccess(review, version, [job, .. namesakes]).Describe(before: words.Access),
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
             .. namesakes.SelectMany(planned => DescribeJob(planning, CreateWords(review, review.Asked), planned)),
             .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", words, job),
-            new(RisksHeading, job.HasNoise ? [AccessWords.SideChannels] : []),
+            new(RisksHeading, job.HasNoise ? [AccessLevelText.SideChannels] : []),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
 
-        IEnumerable<Passage> DescribeJob(string heading, StudyWords ofVersion, StudyJob one) =>
+        IEnumerable<PageSection> DescribeJob(string heading, StudyDescription ofVersion, StudyJob one) =>
             review.ReadSources(one.Run.Compiled).Describe().Prepend(DescribeQuestion(heading, ofVersion, one));
     }
 
@@ -105,65 +106,66 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         string.Join(
             "\n\n", Sections.Select(section => $"{section}").Prepend($"Study {Study}, version {Version}: {Verdict}"));
 
-    private static StudyWords CreateWords(StudyReview review, SignedStudy version) =>
+    private static StudyDescription CreateWords(StudyReview review, SignedStudy version) =>
         new(version.Plan, review.Reader.ReadPlanned(version).Known, FindDictionary(review), review.Node.Analyses,
             DescribeAccess(review, version))
         {
             NamePerson = review.NamePerson,
         };
 
-    private static AccessWords DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] more)
+    private static AccessLevelText DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] more)
     {
         var plan = version.Plan;
         var policy = review.Policy;
         // A hospital that adds all of the noise itself relies on no other one.
         var sharesNoise = policy?.Modes.Any(mode => mode != PrivacyMode.PatientLocal) != false;
         var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
-        var leastCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
-        return new AccessWords(
-            plan, [.. review.Study.ListCounted(version, review.Reader), .. more], leastCount, colluders);
+        var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
+        return new AccessLevelText(
+            plan, [.. review.Study.ListCounted(version, review.Reader), .. more], minCount, colluders);
     }
 
-    private static Passage DescribeQuestion(string heading, StudyWords words, StudyJob job)
+    private static PageSection DescribeQuestion(string heading, StudyDescription words, StudyJob job)
     {
         var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
-        return new Passage(heading, words.ListParts(job),
+        return new PageSection(heading, words.ListParts(job),
         [
             new("Columns", words.NameColumns(job.Limits.Columns)),
-            new("What leaves", $"At most {job.Limits.MostRounds:#,0} rounds of sums. {StudyWords.DescribeSums([job])}"),
-            new("Its result", job.Limits.MostCells > 0
-                ? $"Its largest table has up to {job.Limits.MostCells:#,0} figures."
+            new("What leaves",
+                $"At most {job.Limits.MaxRounds:#,0} rounds of sums. {StudyDescription.DescribeSums([job])}"),
+            new("Its result", job.Limits.MaxCells > 0
+                ? $"Its largest table has up to {job.Limits.MaxCells:#,0} figures."
                 : "A model or a test, with its figures."),
             new("Noise", noise),
             new("How to read", Quotation.Legend),
         ]);
     }
 
-    private static IEnumerable<Passage> DescribeStudy(StudyReview review, StudyWords words)
+    private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription words)
     {
-        yield return new Passage("The decision", [], words.Summarise(DescribePatients(review)));
+        yield return new PageSection("The decision", [], words.Summarise(DescribePatients(review)));
         yield return words.DescribeData();
         yield return words.DescribePlannedJobs();
         var asked = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
-        yield return new Passage("Other jobs", words.DescribeOtherJobs(),
+        yield return new PageSection("Other jobs", words.DescribeOtherJobs(),
             [.. ListAllowances(review), .. asked.Select(job => DescribeAsked(review, words, job))]);
         yield return words.Access.DescribeReaders();
     }
 
     // An amendment can plan a crafted job too.
-    private static IEnumerable<string> ListRemainingRisks(StudyReview review, StudyWords words)
+    private static IEnumerable<string> ListRemainingRisks(StudyReview review, StudyDescription words)
     {
         if (review.Amendment is null)
             return words.Access.ListRemainingRisks().Concat(DescribePolicy(review));
-        return words.Plan.Budget is null ? [] : [AccessWords.SideChannels];
+        return words.Plan.Budget is null ? [] : [AccessLevelText.SideChannels];
     }
 
     // Without an approval in force, the officer has last seen the version of the last decision.
-    private static Passage DescribeChanges(StudyReview review, StudyWords words)
+    private static PageSection DescribeChanges(StudyReview review, StudyDescription words)
     {
         var asked = review.Asked;
         if (review.FindCompared() is not { } earlier)
-            return new Passage("", []);
+            return new PageSection("", []);
         var versions = review.Study.Versions.Select(one => one.Study)
             .Where(one => one.Plan.Version > earlier.Plan.Version && one.Plan.Version <= asked.Plan.Version);
         var reasons = versions.Select(
@@ -178,7 +180,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var rest = $"Everything else stays as you have approved it, for: {Quotation.QuoteProse(asked.Plan.Purpose)}";
         if (review.Amendment is not null)
             reasons = reasons.Concat([rest, Quotation.Legend]);
-        return new Passage($"What changes from version {earlier.Plan.Version} to {asked.Plan.Version}", reasons,
+        return new PageSection($"What changes from version {earlier.Plan.Version} to {asked.Plan.Version}", reasons,
             changes);
     }
 
@@ -210,7 +212,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
     }
 
-    private static Fact DescribeAsked(StudyReview review, StudyWords words, JobEntry job)
+    private static Fact DescribeAsked(StudyReview review, StudyDescription words, JobEntry job)
     {
         var stage = job.Decision switch
         {
@@ -243,7 +245,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             StudyEvent.StudyApproved e =>
                 $"{e.Officer} approved version {e.Version}, with snapshot {e.Number} of {e.Patients:#,0} patients. "
                     + $"{e.Warnings}",
-            StudyEvent.StudyReceived { Study.Plan: { IsRetracted: true } } e => $"{e.Study.Author} retracted the study.",
+            StudyEvent.StudyReceived { Study.Plan: { IsRetracted: true } } e =>
+                $"{e.Study.Author} retracted the study.",
             StudyEvent.StudyReceived e => $"Version {e.Study.Plan.Version} arrived from {e.Study.Author}.",
             StudyEvent.AmendmentRefused e => $"{e.Officer} refused version {e.Version}. {e.Reason}",
             StudyEvent.ResultAccepted e => $"{e.Officer} released the result of job {e.Job}.",
@@ -253,7 +256,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             StudyEvent.StudyRefused e when study.Approvals.Any(approval => approval.At <= e.At) =>
                 $"{e.Officer} withdrew. {e.Reason}",
             StudyEvent.StudyRefused e => $"{e.Officer} refused it. {e.Reason}",
-            _ => throw new ArgumentOutOfRangeException(nameof(decision), decision, "This is no decision about a study."),
+            _ => throw new ArgumentOutOfRangeException(
+                nameof(decision), decision, "This is no decision about a study."),
         };
 
     private static IEnumerable<string> DescribeCommands(StudyReview review)

@@ -17,7 +17,7 @@ namespace FedActors.Hospital.Officer;
 
 /// <summary>
 /// A hospital's data officer, who reviews studies and decides which of them may use the hospital's patients. Each
-/// decision is appended to the node's book of studies, a local file. So the node may be running or stopped, and the hub
+/// decision is appended to the node's study log, a local file. So the node may be running or stopped, and the hub
 /// has no part in it.
 /// </summary>
 /// <param name="officer">The name that the decisions carry.</param>
@@ -60,7 +60,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
 
     internal TimeProvider Clock => clock;
 
-    internal StudyBookFile Book { get; } = new(node.Data);
+    internal StudyLogFile StudyLog { get; } = new(node.Data);
 
     internal SnapshotStore Snapshots { get; } = new(HospitalPatients.LocateSnapshots(node));
 
@@ -69,20 +69,20 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     internal DateTimeOffset Now => clock.GetUtcNow();
 
     /// <summary>All studies that have arrived, oldest first.</summary>
-    /// <exception cref="FaultException">FA-8111: the book cannot be read.
+    /// <exception cref="FaultException">FA-8111: the study log cannot be read.
     /// Every other method throws this too.</exception>
     public ImmutableArray<StudyReview> ListStudies()
     {
-        var book = Book.ReadOrThrow();
-        return Describe(book, book.Studies);
+        var studyLog = StudyLog.ReadOrThrow();
+        return Describe(studyLog, studyLog.Studies);
     }
 
     /// <summary>One study, without a look at the dataset.</summary>
     /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
     public StudyReview Glance(string name)
     {
-        var book = Book.ReadOrThrow();
-        return Describe(book, [Find(book, name)])[0];
+        var studyLog = StudyLog.ReadOrThrow();
+        return Describe(studyLog, [Find(studyLog, name)])[0];
     }
 
     /// <summary>Everything about one study. If an approval would take a snapshot, this runs the dataset's query.
@@ -97,7 +97,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
                 SnapshotCandidate.RequireColumns(Node, amendment.Plan);
             if (review.Verdict == Verdict.Ended || !review.NeedsSnapshot)
                 return review;
-            var candidate = SnapshotCandidate.Take(Node, review.Book, review.Study, review.Asked.Plan, Snapshots);
+            var candidate = SnapshotCandidate.Take(Node, review.StudyLog, review.Study, review.Asked.Plan, Snapshots);
             return review with { Candidate = candidate };
         }
         catch (FaultException e)
@@ -113,8 +113,8 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
         var population = new PrivacyScope(Scope: "", Ledger: default);
         if (Node.Settings.Privacy is { Ledger: var path })
         {
-            var reading = LedgerReading.Of(path);
-            var ledger = reading.Ledger ?? throw new FaultException(reading.Damage!.ToFault(path));
+            var contents = LedgerContents.Of(path);
+            var ledger = contents.Ledger ?? throw new FaultException(contents.Damage!.ToFault(path));
             population = PrivacyScope.Identify(ledger);
         }
         Record(_ => new StudyEvent.ScopeRecorded(Now, population, Name, reason));
@@ -123,7 +123,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     }
 
     /// <summary>The failures of jobs with differential privacy, in all studies.</summary>
-    public IncidentLog ListIncidents() => Book.ReadOrThrow().Incidents;
+    public IncidentLog ListIncidents() => StudyLog.ReadOrThrow().Incidents;
 
     /// <summary>Records that the officer has seen an incident. A second call changes nothing.</summary>
     /// <param name="reason">What the officer has found. It stays at the hospital.</param>
@@ -134,45 +134,46 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
         if (ListIncidents().Find(number) is null)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"This hospital has no incident {number}.", Node.File, "'incidents list' shows the numbers."));
-        Record(book => book.Incidents.Find(number)!.Acknowledgement is null
+        Record(studyLog => studyLog.Incidents.Find(number)!.Acknowledgement is null
             ? new StudyEvent.IncidentAcknowledged(Now, number, Name, reason)
             : null);
         return ListIncidents();
     }
 
-    /// <inheritdoc cref="StudyBook.FindOldCopy"/>
-    public Fault? FindOldCopy() => Book.ReadOrThrow().FindOldCopy(Now);
+    /// <inheritdoc cref="StudyLog.FindOldCopy"/>
+    public Fault? FindOldCopy() => StudyLog.ReadOrThrow().FindOldCopy(Now);
 
-    /// <summary>Waits a few seconds until the hub has stored the book's head. Only then does a decision outlast an old
-    /// copy of this disk.</summary>
+    /// <summary>Waits a few seconds until the hub has stored the study log's head. Only then does a decision outlast an
+    /// old copy of this disk.</summary>
     /// <returns>A sentence for the officer; null if the hub has the head.</returns>
     public string? AwaitWitness()
     {
         const string Risk = "The decision counts at once, but no witness knows of it yet. Until one does, an old copy "
             + "of this disk would undo it unnoticed.";
-        var entries = Book.ReadLinks().Count;
-        if (!OfficerLink.IsRunning(Node))
+        var entries = StudyLog.ReadLinks().Count;
+        if (!OfficerLoginLink.IsRunning(Node))
             return $"{Risk} Start the node.";
         for (var poll = 0; poll < MaxWitnessPolls; poll++)
         {
-            if (Book.Witnessed.Read() >= entries)
+            if (StudyLog.Witnessed.Read() >= entries)
                 return null;
             Thread.Sleep(PollInterval);
         }
         return $"{Risk} The node keeps trying to tell the hub.";
     }
 
-    /// <summary>Appends the event that <paramref name="decide"/> returns, if any, to the book.</summary>
-    internal void Record(Func<StudyBook, StudyEvent?> decide)
+    /// <summary>Appends the event that <paramref name="decide"/> returns, if any, to the study log.</summary>
+    internal void Record(Func<StudyLog, StudyEvent?> decide)
     {
         // The console has no account of the operating system. Neither has the node, which decides without a name.
         var account = IsInBrowser || Name.Length == 0 ? null : SystemAccount.Describe();
-        Book.Write(book => decide(book) is { } entry ? entry with { Account = account } : null);
+        StudyLog.Write(studyLog => decide(studyLog) is { } entry ? entry with { Account = account } : null);
     }
 
-    internal StudyEntry ReadStudy(string name) => Find(Book.ReadOrThrow(), name);
+    internal StudyEntry ReadStudy(string name) => Find(StudyLog.ReadOrThrow(), name);
 
-    internal StudyEntry Find(StudyBook book, string name) => book.FindStudy(name) ?? throw new FaultException(new Fault(
+    internal StudyEntry Find(StudyLog studyLog, string name) =>
+        studyLog.FindStudy(name) ?? throw new FaultException(new Fault(
         JobFaults.UnknownStudy, $"No study '{name}' has arrived at this hospital.", Node.File,
         "'study list' shows the studies. A study arrives only while the node runs and reaches the hub."));
 
@@ -190,11 +191,11 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
         FileFaults.OutputUnwritable, $"{what} cannot be written: {cause.Message.TrimEnd('.')}.", "node.data",
         "Run the command as the user that runs the node. Check the free space on this disk."));
 
-    private ImmutableArray<StudyReview> Describe(StudyBook book, IEnumerable<StudyEntry> studies)
+    private ImmutableArray<StudyReview> Describe(StudyLog studyLog, IEnumerable<StudyEntry> studies)
     {
         var roster = ReadRoster();
         var (policy, limits) = TryReadPolicy();
-        var reviews = studies.Select(study => new StudyReview(Node, Reader, book, study, Now)
+        var reviews = studies.Select(study => new StudyReview(Node, Reader, studyLog, study, Now)
         {
             Roster = roster,
             Policy = policy,

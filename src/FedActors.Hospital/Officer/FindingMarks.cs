@@ -10,23 +10,24 @@ namespace FedActors.Hospital.Officer;
 public sealed class FindingMarks(DataOfficer officer)
 {
     /// <summary>The value of <see cref="DataOfficer.Seen"/> for <see cref="Check"/>.</summary>
-    public static string Stamp(KeptFinding finding) =>
+    public static string Stamp(StoredFinding finding) =>
         $"{Digest.Of(Encoding.UTF8.GetBytes(string.Concat(finding.Kinds.Select(kind => kind.Text + kind.Details))))}";
 
     /// <summary>Records that the findings in one column are no faults. Later results say so, and do not warn of them.
     /// The mark covers neither another kind of finding, nor a snapshot with other patients.</summary>
-    /// <param name="subject">See <see cref="KeptFinding.Subject"/>.</param>
+    /// <param name="subject">See <see cref="StoredFinding.Subject"/>.</param>
     /// <param name="reason">It stays at the hospital.</param>
     /// <returns>The finding as it is now.</returns>
     /// <exception cref="FaultException">FA-8114: the study is not approved, or has no such finding.</exception>
-    public KeptFinding Check(string name, string subject, string reason) => SetMark(name, subject,
-        finding => new CheckedMark(officer.Now, officer.Name, reason, [.. finding.Kinds.Select(kind => kind.Text)]));
+    public StoredFinding Check(string name, string subject, string reason) => SetMark(name, subject,
+        finding =>
+            new FindingDismissal(officer.Now, officer.Name, reason, [.. finding.Kinds.Select(kind => kind.Text)]));
 
     /// <summary>Undoes <see cref="Check"/>.</summary>
     /// <inheritdoc cref="Check" path="/param[@name='subject']|/returns|/exception"/>
-    public KeptFinding Reopen(string name, string subject) => SetMark(name, subject, _ => null);
+    public StoredFinding Reopen(string name, string subject) => SetMark(name, subject, _ => null);
 
-    private KeptFinding SetMark(string name, string subject, Func<KeptFinding, CheckedMark?> decide)
+    private StoredFinding SetMark(string name, string subject, Func<StoredFinding, FindingDismissal?> decide)
     {
         var snapshot = officer.RequireApproved(name).Approval!.Snapshot;
         var finding = officer.Snapshots.Findings.List(snapshot).FirstOrDefault(kept => kept.Subject == subject);
@@ -47,5 +48,5 @@ public sealed class FindingMarks(DataOfficer officer)
         }
     }
 
-    private bool HasChanged(KeptFinding finding) => officer.Seen is not null && officer.Seen != Stamp(finding);
+    private bool HasChanged(StoredFinding finding) => officer.Seen is not null && officer.Seen != Stamp(finding);
 }

@@ -33,7 +33,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     {
         get
         {
-            var count = Hospitals ?? job.Job.Participation.CountLeast() + 1;
+            var count = Hospitals ?? job.Job.Participation.CountMin() + 1;
             var unnamed = Enumerable.Range(1, count).Select(number => new HospitalId($"hospital-{number}"));
             var hospitals = job.Job.Participation.Require.Union(unnamed).Take(count).Order();
             return StudyAccess.Derive(job, [.. hospitals], Limits.MinimumCount);
@@ -44,7 +44,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
 
     /// <summary>Why the hospital would decline a job, although its officer has approved the job's study.</summary>
     /// <param name="hospitals">Those of the study.</param>
-    public static IEnumerable<PrivacyRefusal> ListObjections(HospitalPolicy policy, StudyJob job, int hospitals)
+    public static IEnumerable<PrivacyRefusal> ListRefusals(HospitalPolicy policy, StudyJob job, int hospitals)
     {
         RuleVerdict[] verdicts =
         [
@@ -90,7 +90,8 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
         return verdict;
     }
 
-    // A training without noise begins with a sum of counts. That step has no model, so it needs the algorithm sum.
+    // A training without differential privacy begins with a sum of counts. That step has no model, so it needs the
+    // algorithm sum.
     private RuleVerdict? CheckCounts()
     {
         if (job.Job.HasNoise || job.Model is not { Rounds: > 0 } || policy.Updates is not { } limits)
@@ -108,12 +109,12 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
 
     private RuleVerdict CheckBudget(DateTimeOffset now)
     {
-        var reading = Ledger is null
-            ? new LedgerReading(
+        var contents = Ledger is null
+            ? new LedgerContents(
                 PrivacyLedger.From(PrivacyLedger.Open(policy.Scope, policy.Rule, policy.Lifetime, now)), null, 0)
-            : LedgerReading.Of(Ledger);
-        var spent = reading.Ledger?.SpentUnder(policy.Lifetime).ToString() ?? "unknown";
-        var refusal = reading.Damage ?? TryCharge(reading.Ledger!, now);
+            : LedgerContents.Of(Ledger);
+        var spent = contents.Ledger?.SpentUnder(policy.Lifetime).ToString() ?? "unknown";
+        var refusal = contents.Damage ?? TryCharge(contents.Ledger!, now);
         return new RuleVerdict(
             "epsilon-lifetime", $"{job.Price()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
     }

@@ -15,14 +15,14 @@ namespace FedActors.Hospital.Officer;
 /// <param name="job">With or without its study's name; null for all jobs.</param>
 public sealed class ReleaseListing(string? study, string? job)
 {
-    private const int MostNamed = 12;
+    private const int MaxNamed = 12;
     private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,noise,"
         + "bytes,partners,epsilon,delta,note,link";
 
-    private readonly List<LinkedLine<ReleaseEntry>> _entries = [];
+    private readonly List<ChainedEntry<ReleaseEntry>> _entries = [];
     private readonly OrderedDictionary<string, JobTotal> _jobs = [];
-    private readonly List<LinkedLine<ReleaseEntry>> _deletions = [];
-    private readonly List<LinkedLine<ReleaseEntry>> _gaps = [];
+    private readonly List<ChainedEntry<ReleaseEntry>> _deletions = [];
+    private readonly List<ChainedEntry<ReleaseEntry>> _gaps = [];
     private FileHead _head;
     private DateTimeOffset? _begun;
     private long? _knownNumber;
@@ -111,16 +111,16 @@ public sealed class ReleaseListing(string? study, string? job)
         if (_jobs.Count > 0)
             output.WriteLine(TerminalTable.Of(
                 [.. JobTotal.Headings.Select(heading => heading.ToUpperInvariant())],
-                Jobs.Select(total => Array.ConvertAll(total.Summarise(), PeerText.Safe))) + "\n");
+                Jobs.Select(total => Array.ConvertAll(total.Summarise(), UntrustedText.Safe))) + "\n");
         foreach (var total in Jobs)
         {
-            output.WriteLine(PeerText.Safe($"Study {total.Study}, job {total.Job}"));
+            output.WriteLine(UntrustedText.Safe($"Study {total.Study}, job {total.Job}"));
             foreach (var (name, text) in total.ListFacts())
-                output.WriteLine(PeerText.Safe($"  {name,-10}  {text}"));
+                output.WriteLine(UntrustedText.Safe($"  {name,-10}  {text}"));
             output.WriteLine();
         }
         foreach (var line in Deletions.Concat(Gaps))
-            output.WriteLine(PeerText.Safe(line));
+            output.WriteLine(UntrustedText.Safe(line));
         if (_begun is not { } begun)
         {
             output.WriteLine("The release record has no entry.");
@@ -137,7 +137,7 @@ public sealed class ReleaseListing(string? study, string? job)
             + "--link. --csv FILE writes every entry.");
     }
 
-    private void Add(LinkedLine<ReleaseEntry> line)
+    private void Add(ChainedEntry<ReleaseEntry> line)
     {
         _begun ??= line.Time;
         if (line.Link == KnownLink)
@@ -167,10 +167,10 @@ public sealed class ReleaseListing(string? study, string? job)
     private static string WriteCell(object? value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
-        return PeerText.Safe(text);
+        return UntrustedText.Safe(text);
     }
 
-    private static string DescribeDeletion(LinkedLine<ReleaseEntry> line)
+    private static string DescribeDeletion(ChainedEntry<ReleaseEntry> line)
     {
         var entry = line.Entry;
         var who = entry.Person.Length == 0 ? "the node" : entry.Person;
@@ -183,10 +183,10 @@ public sealed class ReleaseListing(string? study, string? job)
     private static string WriteTime(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 
-    private static string NameSome(SortedSet<string> names) => ShortList.Of(names, MostNamed);
+    private static string NameSome(SortedSet<string> names) => TruncatedList.Of(names, MaxNamed);
 
     /// <summary>All entries of one job.</summary>
-    public sealed class JobTotal(LinkedLine<ReleaseEntry> first)
+    public sealed class JobTotal(ChainedEntry<ReleaseEntry> first)
     {
         private readonly SortedSet<string> _people = new(StringComparer.Ordinal);
         private readonly SortedSet<string> _snapshots = new(StringComparer.Ordinal);
@@ -205,7 +205,7 @@ public sealed class ReleaseListing(string? study, string? job)
 
         public int Vectors => _steps.Values.Sum();
 
-        internal void Add(LinkedLine<ReleaseEntry> line)
+        internal void Add(ChainedEntry<ReleaseEntry> line)
         {
             var entry = line.Entry;
             _last = line.Time;

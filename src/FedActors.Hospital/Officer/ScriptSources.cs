@@ -29,7 +29,7 @@ internal sealed class ScriptSources(
     }
 
     /// <summary>One section for each new or changed file that is text, and a list of the others.</summary>
-    public IEnumerable<Passage> Describe()
+    public IEnumerable<PageSection> Describe()
     {
         if (!ScriptFiles.FitOnePage(ListNew()))
             yield break;
@@ -42,7 +42,7 @@ internal sealed class ScriptSources(
                 unshown.Add(new Fact(Name(file), $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}."));
         }
         if (unshown.Count > 0)
-            yield return new Passage("Files of the script that this page cannot show",
+            yield return new PageSection("Files of the script that this page cannot show",
                 ["They are binary or large, or have not arrived. Such a file can hold code too, for example a pickle. "
                     + "Check how the source uses it."], unshown);
     }
@@ -85,19 +85,19 @@ internal sealed class ScriptSources(
             ? ScriptFiles.ReadLines(file, content)
             : null;
 
-    private Passage Describe(AttachedFile file, string[] lines)
+    private PageSection Describe(AttachedFile file, string[] lines)
     {
         var owners = jobs.Where(job => job.Terms.Files.Contains(file)).Select(job => job.Terms.Name).ToList();
         var use = $"It belongs to job {string.Join(", job ", owners)}. {Legend}";
         var earlier = ListFiles(approved.OrderBy(job => !owners.Contains(job.Terms.Name)))
             .FirstOrDefault(other => other.Name == file.Name);
         if (earlier is null || ReadLines(earlier) is not { } before)
-            return new Passage($"Source of {Name(file)}", [use])
+            return new PageSection($"Source of {Name(file)}", [use])
             {
                 Source = [.. lines.Select((text, at) => new SourceLine(at + 1, ' ', text))],
             };
         var legend = $"+ marks a new line, and - a line that only the approved file with SHA-256 {earlier.Sha256} has. "
             + "The job's own page has the whole source.";
-        return new Passage($"Changes in {Name(file)}", [use, legend]) { Source = [.. Compare(before, lines)] };
+        return new PageSection($"Changes in {Name(file)}", [use, legend]) { Source = [.. Compare(before, lines)] };
     }
 }

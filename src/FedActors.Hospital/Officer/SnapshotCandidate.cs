@@ -17,11 +17,11 @@ namespace FedActors.Hospital.Officer;
 
 /// <summary>The snapshot that a study would get now, and what the officer must know before keeping it.</summary>
 /// <param name="OptedOut">The patients of the dataset that were left out, because they have opted out.</param>
-/// <param name="Objections">One warning for each earlier snapshot since which only a few patients have joined, left
+/// <param name="Refusals">One warning for each earlier snapshot since which only a few patients have joined, left
 /// or changed, and one if most patients are gone. The officer must accept these.</param>
 /// <param name="OtherHospitals">One warning for each earlier study of the dataset with other hospitals.</param>
 public sealed record SnapshotCandidate(
-    Snapshot Snapshot, OptOutList OptOuts, int OptedOut, ImmutableArray<string> Objections,
+    Snapshot Snapshot, OptOutList OptOuts, int OptedOut, ImmutableArray<string> Refusals,
     ImmutableArray<string> OtherHospitals)
 {
     /// <summary>A difference of fewer patients than this is small.</summary>
@@ -30,13 +30,13 @@ public sealed record SnapshotCandidate(
     /// <summary>Whether the study has had a snapshot, and a job could give another result on this one.</summary>
     public bool IsRenewal { get; private init; }
 
-    public IEnumerable<string> Warnings => Objections.Concat(OtherHospitals).Concat(NoticeUnknownIds());
+    public IEnumerable<string> Warnings => Refusals.Concat(OtherHospitals).Concat(NoticeUnknownIds());
 
     /// <summary>Runs the dataset's query. Writes nothing.</summary>
     /// <exception cref="FaultException">The dataset gives no snapshot for this study.</exception>
     /// <param name="plan">The version whose columns the snapshot gets.</param>
     internal static SnapshotCandidate Take(
-        HospitalNode node, StudyBook book, StudyEntry study, StudyPlan plan, SnapshotStore store)
+        HospitalNode node, StudyLog studyLog, StudyEntry study, StudyPlan plan, SnapshotStore store)
     {
         var dictionary = RequireColumns(node, plan);
         var all = DatasetRows.Read(FindDataset(node, plan.Dataset).Source, dictionary);
@@ -49,9 +49,9 @@ public sealed record SnapshotCandidate(
         var everybody = snapshot.HoldOut(share: 0);
         _ = new PatientFolder(everybody.Train, everybody.Test, rows.Source);
         // Two studies that both wait must warn of each other.
-        var others = book.Studies.Where(other => other != study && other.Plan.Dataset == plan.Dataset
+        var others = studyLog.Studies.Where(other => other != study && other.Plan.Dataset == plan.Dataset
             && (other.Decisions.IsEmpty && !other.Plan.IsRetracted || ListUsed(other).Any()));
-        var differences = book.Studies.SelectMany(other => CompareSnapshots(
+        var differences = studyLog.Studies.SelectMany(other => CompareSnapshots(
             snapshot, other, store, hashToday: () => SnapshotStore.ComputeHash(Snapshot.Take(other.Plan, rows, key))));
         return new SnapshotCandidate(snapshot, optOuts, CountIds(all) - CountIds(rows),
             [.. differences, .. NoticeLoss(snapshot, study)],
@@ -67,7 +67,7 @@ public sealed record SnapshotCandidate(
     internal static DataDictionary RequireColumns(HospitalNode node, StudyPlan plan)
     {
         var dictionary = FindDataset(node, plan.Dataset).ReadDictionary();
-        new ReadingBudget(ThreadClock.Limit).Run(() => StudyColumns.Require(plan, dictionary));
+        new ParsingBudget(ThreadClock.Limit).Run(() => StudyColumns.Require(plan, dictionary));
         return dictionary;
     }
 
@@ -103,7 +103,7 @@ public sealed record SnapshotCandidate(
             return;
         var ids = kept.Table.Find(PatientSource.PatientColumn)!;
         var spellings = Enumerable.Range(0, kept.Table.Rows).Select(ids.Text).OfType<string>();
-        var patients = new IdSpellings(spellings.Distinct());
+        var patients = new SimilarIds(spellings.Distinct());
         var lines = optOuts.Lines.Index().Where(line => patients.Resembles(line.Item)).ToList();
         if (lines.Count == 0)
             return;
@@ -124,11 +124,11 @@ public sealed record SnapshotCandidate(
 
     private static int CountIds(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
 
-    private static DatasetPlan FindDataset(HospitalNode node, string name)
+    private static DatasetOptions FindDataset(HospitalNode node, string name)
     {
         var datasets = node.Settings.Datasets;
         return datasets.FirstOrDefault(dataset => dataset.Name == name) ?? throw new FaultException(new Fault(
-            JobFaults.DatasetUnavailable, $"This hospital has no dataset '{PeerText.Safe(name)}'.",
+            JobFaults.DatasetUnavailable, $"This hospital has no dataset '{UntrustedText.Safe(name)}'.",
             $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node needs no restart for this."));
     }
 
@@ -147,7 +147,7 @@ public sealed record SnapshotCandidate(
         {
             var taken = other.Approvals.First(approval => approval.Snapshot == hash).At;
             var earlier = $"the snapshot of study {other.Plan.Name} from {taken:yyyy-MM-dd}";
-            if (store.FindMarks(hash) is not { } marks)
+            if (store.FindMarks(hash) is not { } fingerprints)
             {
                 // No backup holds marks. But the same rows have the same hash.
                 if (hashToday() != hash)
@@ -155,14 +155,14 @@ public sealed record SnapshotCandidate(
                         + "file is missing, as after a restore. If only a few differ, two results can reveal them.";
                 continue;
             }
-            if (string.Join(", ", ListSmallDifferences(snapshot.Marks!, marks)) is { Length: > 0 } few)
+            if (string.Join(", ", ListSmallDifferences(snapshot.Fingerprints!, fingerprints)) is { Length: > 0 } few)
                 yield return $"Today's patients differ from {earlier} in a small group ({few}). Two results without "
                     + "noise can reveal the values of these patients.";
         }
     }
 
     // A filter can remove all who joined. So a large group must not hide a small one.
-    private static IEnumerable<string> ListSmallDifferences(PatientMarks today, PatientMarks earlier)
+    private static IEnumerable<string> ListSmallDifferences(PatientFingerprints today, PatientFingerprints earlier)
     {
         if (today.CountMissingIn(earlier) is > 0 and < Few and var joined)
             yield return $"{joined} joined";

@@ -31,7 +31,7 @@ public sealed class SnapshotRetention(DataOfficer officer)
     {
         var study = officer.ReadStudy(name);
         const string Fix = "Set the wrong clock. To delete the snapshot whatever the date is, withdraw from the study.";
-        if (ClockWatch.Read(officer.Node.Data).IsWrong)
+        if (ClockMonitor.Read(officer.Node.Data).IsWrong)
             throw new FaultException(new Fault(HospitalFaults.ClockOff,
                 "Nothing was deleted. This machine's clock differed from the hub's at their last contact.", name, Fix));
         var machineDate = DateOnly.FromDateTime(officer.Now.UtcDateTime);
@@ -51,10 +51,10 @@ public sealed class SnapshotRetention(DataOfficer officer)
     /// releases gets an entry first. After a crash, the next call completes the work.</summary>
     public void DeleteUnusedSnapshots()
     {
-        var confirmed = ClockWatch.Read(officer.Node.Data).FindConfirmedTime(officer.Now);
-        foreach (var study in officer.Book.ReadOrThrow().Studies)
+        var confirmed = ClockMonitor.Read(officer.Node.Data).FindConfirmedTime(officer.Now);
+        foreach (var study in officer.StudyLog.ReadOrThrow().Studies)
             DeleteUnused(study, confirmed);
-        var known = officer.Book.ReadOrThrow().Studies.SelectMany(study => study.Snapshots);
+        var known = officer.StudyLog.ReadOrThrow().Studies.SelectMany(study => study.Snapshots);
         foreach (var file in officer.Snapshots.DeleteLeftovers(known, confirmed))
             officer.Log($"The file {file} is deleted, because it belongs to no study.");
     }
@@ -64,8 +64,8 @@ public sealed class SnapshotRetention(DataOfficer officer)
     {
         var folder = new JobFolder(Path.Combine(officer.Node.Data, JobFolder.Name));
         var isApproved = study.FindVerdict(confirmed) == Verdict.Approved;
-        KeptFile[] ofRounds = [KeptFile.Keys, KeptFile.State, KeptFile.Vector];
-        var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<KeptFile>() : ofRounds;
+        JobFileKind[] ofRounds = [JobFileKind.Keys, JobFileKind.State, JobFileKind.Vector];
+        var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<JobFileKind>() : ofRounds;
         foreach (var job in study.Jobs.Where(job => !isApproved || job.Decision is { IsApproved: false }))
         {
             foreach (var file in files)
@@ -76,7 +76,7 @@ public sealed class SnapshotRetention(DataOfficer officer)
     private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed, string closedBy = "")
     {
         foreach (var snapshot in study.ListUnusedSnapshots(confirmed))
-            officer.Record(book => Delete(officer.Find(book, study.Plan.Name), snapshot, confirmed, closedBy));
+            officer.Record(studyLog => Delete(officer.Find(studyLog, study.Plan.Name), snapshot, confirmed, closedBy));
         DeleteJobFiles(study, confirmed);
     }
 

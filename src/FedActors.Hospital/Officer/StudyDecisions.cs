@@ -71,10 +71,11 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// <returns>Whether an amendment has waited, or was refused already.</returns>
     public bool RefuseAmendment(string name, string reason)
     {
-        officer.Record(book => officer.Find(book, name) is { Approval: not null, Amendment.Plan.Version: var version }
+        officer.Record(
+            studyLog => officer.Find(studyLog, name) is { Approval: not null, Amendment.Plan.Version: var version }
             ? new StudyEvent.AmendmentRefused(officer.Now, name, version, officer.Name, reason)
             : null);
-        return officer.Find(officer.Book.Read(), name).RefusedAmendment is not null;
+        return officer.Find(officer.StudyLog.Read(), name).RefusedAmendment is not null;
     }
 
     /// <summary>Lets the hospital sign the result that it holds for its officer.</summary>
@@ -84,7 +85,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     {
         var review = officer.Glance(name);
         var entry = review.Held.FirstOrDefault(held => held.Name == $"{name}.{job}");
-        if (entry?.Held is null || new KeptResults(officer.Node.Data).Identify(entry.Name) != entry.Held.Result)
+        if (entry?.Held is null || new ResultStore(officer.Node.Data).Identify(entry.Name) != entry.Held.Result)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
                 "'study show' lists the results that wait. If a copy is missing, check the disk and the node's log."));
@@ -99,11 +100,11 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// <returns>Refused or withdrawn.</returns>
     public Verdict Refuse(string name, string reason)
     {
-        officer.Record(book => officer.Find(book, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
+        officer.Record(studyLog => officer.Find(studyLog, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
             ? null
             : new StudyEvent.StudyRefused(officer.Now, name, officer.Name, reason));
         officer.Retention.DeleteUnusedSnapshots();
-        return officer.Find(officer.Book.Read(), name).FindVerdict(officer.Now);
+        return officer.Find(officer.StudyLog.Read(), name).FindVerdict(officer.Now);
     }
 
     /// <summary>Approves or refuses one job that has arrived. A refusal also stops a running job.</summary>
@@ -134,16 +135,16 @@ public sealed class StudyDecisions(DataOfficer officer)
         if (plan.HasEnded(officer.Now) || study.FindVerdict(officer.Now) == Verdict.Ended)
             throw new FaultException(new Fault(
                 StudyFaults.StudyEnded, study.DescribeEnd(), name, "The researchers can propose a new one."));
-        var book = officer.Book.ReadOrThrow();
-        var candidate = SnapshotCandidate.Take(officer.Node, book, study, plan, officer.Snapshots);
+        var studyLog = officer.StudyLog.ReadOrThrow();
+        var candidate = SnapshotCandidate.Take(officer.Node, studyLog, study, plan, officer.Snapshots);
         // Only the approval page shows the warnings about today's patients.
         if (!isRenewal)
             _checks.RequireSeen(officer.Glance(name) with { Candidate = candidate });
         var howToAccept =
             officer.IsInBrowser ? "go back, and tick the box." : "repeat the command with --accept-difference.";
-        if (!acceptsDifference && !candidate.Objections.IsEmpty)
+        if (!acceptsDifference && !candidate.Refusals.IsEmpty)
             throw new FaultException(new Fault(HospitalFaults.SnapshotsDiffer,
-                $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
+                $"Nothing was changed. {string.Join(' ', candidate.Refusals)}", name,
                 $"Check the data, or wait until more patients differ. If you accept the risk, {howToAccept}"));
         var patients = candidate.Snapshot.Patients;
         var nominal = _checks.CheckPatients(plan, patients);
@@ -189,9 +190,9 @@ public sealed class StudyDecisions(DataOfficer officer)
     }
 
     // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
-    private void RecordIfUnchanged(StudyEntry seen, Func<StudyEvent> decide) => officer.Record(book =>
+    private void RecordIfUnchanged(StudyEntry seen, Func<StudyEvent> decide) => officer.Record(studyLog =>
     {
-        var current = officer.Find(book, seen.Plan.Name);
+        var current = officer.Find(studyLog, seen.Plan.Name);
         if (current.Decisions.Count == seen.Decisions.Count && current.Newest.Hash == seen.Newest.Hash)
             return decide();
         throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,

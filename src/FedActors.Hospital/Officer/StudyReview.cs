@@ -25,7 +25,7 @@ namespace FedActors.Hospital.Officer;
 /// It trusts no word of the hub.
 /// </summary>
 public sealed record StudyReview(
-    HospitalNode Node, StudyReader Reader, StudyBook Book, StudyEntry Study, DateTimeOffset Now)
+    HospitalNode Node, StudyReader Reader, StudyLog StudyLog, StudyEntry Study, DateTimeOffset Now)
 {
     /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
     public SnapshotCandidate? Candidate { get; init; }
@@ -74,16 +74,16 @@ public sealed record StudyReview(
     public bool IsAbovePolicy =>
         Verdict is Verdict.Approved or Verdict.Pending && CheckAccess(Study.Signed) is not null;
 
-    /// <summary>Whether the jobs with noise wait for an approval, because the policy declares fewer patients now.
-    /// </summary>
-    public bool NeedsCount => HasApproval && Study.NeedsCount(Policy?.NominalPatients ?? SiteFacts.NoPolicy);
+    /// <summary>Whether the jobs with differential privacy wait for an approval, because the policy declares fewer
+    /// patients now.</summary>
+    public bool NeedsCount => HasApproval && Study.NeedsCount(Policy?.NominalPatients ?? HospitalFacts.NoPolicy);
 
     /// <summary>Whether an approval would take a snapshot: the first one, or one with an amendment's new columns.
     /// </summary>
     internal bool NeedsSnapshot => !HasApproval || !Asked.Plan.Columns.All(Plan.Covers);
 
     /// <summary>The incidents that this study's jobs have caused, oldest first.</summary>
-    public IEnumerable<Incident> Incidents => Book.Incidents.All.Where(incident => incident.Study == Plan.Name);
+    public IEnumerable<Incident> Incidents => StudyLog.Incidents.All.Where(incident => incident.Study == Plan.Name);
 
     /// <summary>Whether an approval would change something.</summary>
     public bool MayApprove => Verdict != Verdict.Ended && AccessFault is null
@@ -138,15 +138,15 @@ public sealed record StudyReview(
     public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
 
     // The jobs that wait until the officer has seen another job, by that job's name.
-    private ILookup<string?, JobEntry> HeirsOfUnseen => field ??= Study.Jobs
+    private ILookup<string?, JobEntry> WarmStartsFromUnseen => field ??= Study.Jobs
         .Where(job => job.Signed.Job.Terms.StartFrom is not null && job.Decision is not { IsApproved: false })
-        .ToLookup(job => new JobStanding(Reader, Study, job, Roster).FindUnseenSource());
+        .ToLookup(job => new JobApprovalStatus(Reader, Study, job, Roster).FindUnseenSource());
 
     private bool HoldsSnapshot => Study.Approval is { } approval
         && new SnapshotStore(HospitalPatients.LocateSnapshots(Node)).Holds(approval.Snapshot);
 
     /// <summary>What the checks have found in the approved snapshot, once for each column.</summary>
-    public ImmutableArray<KeptFinding> ListFindings() => Study.Approval is { } approval
+    public ImmutableArray<StoredFinding> ListFindings() => Study.Approval is { } approval
         ? new FindingStore(HospitalPatients.LocateSnapshots(Node)).List(approval.Snapshot)
         : [];
 
@@ -158,9 +158,9 @@ public sealed record StudyReview(
         if (Study.Newest.Plan.IsRetracted || Study.IsLeftOut)
             return $"{Study.DescribeEnd()} The running node deletes its snapshot.";
         var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing leaves for it.";
-        if (ClockWatch.Read(Node.Data).IsWrong)
+        if (ClockMonitor.Read(Node.Data).IsWrong)
             return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
-        return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.Probation.Days} days "
+        return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.ProbationPeriod.Days} days "
             + $"of running time. You can confirm the date in the console, or with 'study close {Plan.Name}'.";
     }
 
@@ -190,15 +190,15 @@ public sealed record StudyReview(
     {
         if (Verdict != Verdict.Approved || job.IsInBackup || Study.IsOutdated(job))
             return null;
-        var standing = new JobStanding(Reader, Study, job, Roster);
-        if (standing.FindExcess() is not null || standing.AwaitsAmendment || CheckAccess(Read(job)) is not null)
+        var status = new JobApprovalStatus(Reader, Study, job, Roster);
+        if (status.FindExcess() is not null || status.AwaitsAmendment || CheckAccess(Read(job)) is not null)
             return null;
         if (Study.NeedsNewApproval(job))
-            return $"The node {Book.Restore!.Describe()}.";
-        if (standing.FindObjection() is not { } objection)
-            return ExplainHeir(job);
+            return $"The node {StudyLog.Restore!.Describe()}.";
+        if (status.FindRefusal() is not { } refusal)
+            return ExplainWarmStart(job);
         // No approval lets a job exceed the budget.
-        return standing.FitsBudget() ? objection : null;
+        return status.FitsBudget() ? refusal : null;
     }
 
     /// <summary>What the policy's level does to the study, in sentences; null if it allows the study.</summary>
@@ -234,13 +234,13 @@ public sealed record StudyReview(
     public StudyJob Read(JobEntry job) => Study.Read(job, Reader);
 
     /// <inheritdoc cref="FindJob"/>
-    public StudyJob Read(string job) => Book.FindJob($"{Plan.Name}.{job}") is { } arrived
+    public StudyJob Read(string job) => StudyLog.FindJob($"{Plan.Name}.{job}") is { } arrived
         ? Read(arrived)
         : Reader.ReadJob(Asked, FindJob(job), job);
 
     /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name.</summary>
     /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
-    public CompiledJob FindJob(string job) => Book.FindJob($"{Plan.Name}.{job}")?.Signed.Job
+    public CompiledJob FindJob(string job) => StudyLog.FindJob($"{Plan.Name}.{job}")?.Signed.Job
         ?? Asked.Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
         ?? throw new FaultException(new Fault(
             JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
@@ -258,7 +258,8 @@ public sealed record StudyReview(
         return JsonSerializer.Serialize(parts, StudyJson.Options);
     }
 
-    /// <summary>What all jobs with noise have spent at this hospital; null if there is no readable ledger.</summary>
+    /// <summary>What all jobs with differential privacy have spent at this hospital; null if there is no readable
+    /// ledger.</summary>
     public PrivacyBudget? ReadSpent() => ReadLedger()?.Spent;
 
     /// <summary>What the officer should know before deciding, in whole sentences.</summary>
@@ -267,7 +268,7 @@ public sealed record StudyReview(
         var warnings = new List<string>();
         if (ExplainAccess() is { } beyond)
             warnings.Add(beyond);
-        var enough = Math.Max(Asked.Plan.MinimumCount, StudyPlan.UsualMinimumCount);
+        var enough = Math.Max(Asked.Plan.MinimumCount, StudyPlan.DefaultMinimumCount);
         if (Patients < enough && Level > AccessLevel.Private)
             warnings.Add($"This hospital has fewer than {enough} patients. "
                 + "Any figure that is its own then describes single patients.");
@@ -284,7 +285,7 @@ public sealed record StudyReview(
         warnings.AddRange(WarnOfOtherHospitals());
         if (ExplainKeptSnapshot() is { } kept)
             warnings.Add(kept);
-        if (Book.Restore is { } restore)
+        if (StudyLog.Restore is { } restore)
             warnings.AddRange(CheckRestore(restore));
         if (HasApproval)
             warnings.AddRange(CheckSnapshot(Study.Approval!));
@@ -294,7 +295,7 @@ public sealed record StudyReview(
             foreach (var job in Planned.Concat(Waiting.Select(Read)))
             {
                 var name = job.Job.ShortName;
-                warnings.AddRange(FindObjections(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
+                warnings.AddRange(FindRefusals(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
             }
             if (Asked.Plan.Budget is { } budget && policy is not null)
                 warnings.AddRange(CheckBudget(budget, policy));
@@ -347,9 +348,9 @@ public sealed record StudyReview(
     private Fault? CheckAccess(SignedStudy version) =>
         Limits?.CheckAccess(version.Plan, Study.ListCounted(version, Reader));
 
-    private string? ExplainHeir(JobEntry job) =>
-        job.Decision is null && HeirsOfUnseen[job.Signed.Job.Terms.Name].FirstOrDefault() is { } heir
-            ? $"Job {heir.Signed.Job.Terms.Name} has no noise, and would use the model of this job."
+    private string? ExplainWarmStart(JobEntry job) =>
+        job.Decision is null && WarmStartsFromUnseen[job.Signed.Job.Terms.Name].FirstOrDefault() is { } warmStart
+            ? $"Job {warmStart.Signed.Job.Terms.Name} has no noise, and would use the model of this job."
             : null;
 
     // The earlier result may be that of another study, so it does not matter whether this one has run a job.
@@ -399,7 +400,7 @@ public sealed record StudyReview(
         if (Study.IsRestored)
             yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
                 + "again on other patients reveals the difference. A new study needs only one approval.";
-        if (Book.FindUnreconciled(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
+        if (StudyLog.FindUnreconciled(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
             yield return Quote(unreconciled);
     }
 
@@ -426,7 +427,7 @@ public sealed record StudyReview(
             yield return Quote(misjudged);
         if (ReadLedger() is not { } ledger)
             yield break;
-        if (Book.Scope?.Scope.FindChange(ledger) is { } change)
+        if (StudyLog.Scope?.Scope.FindChange(ledger) is { } change)
             yield return Quote(change);
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
@@ -434,16 +435,16 @@ public sealed record StudyReview(
     }
 
     private PrivacyLedger? ReadLedger() =>
-        Node.Settings.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger : null;
+        Node.Settings.Privacy is { } files ? LedgerContents.Of(files.Ledger).Ledger : null;
 
-    private IEnumerable<string> FindObjections(StudyJob job, HospitalPolicy? policy)
+    private IEnumerable<string> FindRefusals(StudyJob job, HospitalPolicy? policy)
     {
-        if (FindMisfit(job.Run) is { } misfit)
-            yield return $"{misfit}";
+        if (FindMismatch(job.Run) is { } mismatch)
+            yield return $"{mismatch}";
         if (policy is not null)
         {
-            foreach (var objection in PolicyTest.ListObjections(policy, job, Asked.Plan.Hospitals.Length))
-                yield return $"{objection}";
+            foreach (var refusal in PolicyTest.ListRefusals(policy, job, Asked.Plan.Hospitals.Length))
+                yield return $"{refusal}";
             yield break;
         }
         var limits = Node.Settings.Limits;
@@ -454,7 +455,7 @@ public sealed record StudyReview(
             yield return "This hospital has no policy file that allows it.";
     }
 
-    private Fault? FindMisfit(AnalysisRun run)
+    private Fault? FindMismatch(AnalysisRun run)
     {
         try
         {

@@ -55,10 +55,10 @@ public sealed record HospitalPolicy(
 
     /// <summary>
     /// The public number of patients may differ from the true number by at most this factor. If it is smaller,
-    /// the privacy bound does not cover rounding errors, so no study with noise is approved. If it is larger, the
-    /// noise drowns the patients, and the officer gets a warning.
+    /// the privacy bound does not cover rounding errors, so no study with differential privacy is approved. If it is
+    /// larger, the noise drowns the patients, and the officer gets a warning.
     /// </summary>
-    public const int MostPatientsPerNominal = StepNoise.MostPatientsPerNominal;
+    public const int MostPatientsPerNominal = StepNoise.MaxPatientsPerNominal;
 
     /// <summary>
     /// Why <see cref="NominalPatients"/> is too far from the true number; null if it is not. This depends on the

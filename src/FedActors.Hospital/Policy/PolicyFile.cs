@@ -13,13 +13,13 @@ namespace FedActors.Hospital.Policy;
 
 /// <summary>
 /// Reads a hospital's policy file. <c>hocon/policy.conf</c> gives the defaults. A missing, unreadable or contradictory
-/// file gives no policy. Without a policy, no job with noise runs.
+/// file gives no policy. Without a policy, no job with differential privacy runs.
 /// </summary>
 public static class PolicyFile
 {
     /// <summary>The limits on updates at a hospital without a policy. They equal the policy's defaults.</summary>
     public static UpdateLimits DefaultUpdates { get; } =
-        ReadUpdates(HoconReader.Of(Reference.Policy, "policy", "policy.conf", []));
+        ReadUpdates(HoconReader.Of(ReferenceConfig.Policy, "policy", "policy.conf", []));
 
     /// <exception cref="FaultException">The file is missing, is not HOCON, or has faults. The exception holds all of
     /// them.</exception>
@@ -31,7 +31,7 @@ public static class PolicyFile
         var faults = new List<Fault>();
         var text = HoconStructure.ReadFile(path, PrivacyFaults.PolicyMissing,
             "Check that this user may read the file.");
-        var config = HoconFile.Parse(text, path).WithFallback(Reference.Policy);
+        var config = HoconFile.Parse(text, path).WithFallback(ReferenceConfig.Policy);
         HoconReader.ReportStrayKeys(config, "policy", path, faults);
         var reader = HoconReader.Of(config, "policy", path, faults);
         var policy = Read(reader);
@@ -70,7 +70,7 @@ public static class PolicyFile
 
     private static UpdateLimits ReadUpdates(HoconReader reader) => new(ReadTraining(reader))
     {
-        MaximumAccess = Names.Read<AccessLevel>(reader, "maximum-access"),
+        MaximumAccess = EnumNames.Read<AccessLevel>(reader, "maximum-access"),
         MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
         MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
         PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),
@@ -93,7 +93,7 @@ public static class PolicyFile
     private static ImmutableArray<PrivacyMode> ReadModes(HoconReader reader)
     {
         var modes = Enum.GetValues<PrivacyMode>().Where(mode => mode != PrivacyMode.Off);
-        return [.. ReadNames(reader, "modes", [.. modes.Select(Names.Of)]).Select(EnumText.Parse<PrivacyMode>)];
+        return [.. ReadNames(reader, "modes", [.. modes.Select(EnumNames.Of)]).Select(EnumText.Parse<PrivacyMode>)];
     }
 
     // The listed ones among the known names, in the order of those.

@@ -60,15 +60,15 @@ public static class PolicyRules
 
     /// <summary>Whether the hospital allows the size of an analysis: the first rule that it breaks, or else the rule
     /// about its tables.</summary>
-    public static RuleVerdict CheckSize(UpdateLimits limits, Disclosure analysis)
+    public static RuleVerdict CheckSize(UpdateLimits limits, AnalysisLimits analysis)
     {
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
             return RuleVerdict.Judge("patients-per-coefficient", holds: false, AnalysisFaults.TableTooLarge,
                 $"patients-per-coefficient {analysis.PatientsPerCoefficient}",
                 $"at least {limits.PatientsPerCoefficient}");
-        return RuleVerdict.Judge("maximum-cells", analysis.MostCells <= limits.MaximumCells,
+        return RuleVerdict.Judge("maximum-cells", analysis.MaxCells <= limits.MaximumCells,
             AnalysisFaults.TableTooLarge,
-            $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
+            $"a table of up to {analysis.MaxCells} cells", $"at most {limits.MaximumCells}");
     }
 
     /// <summary>One verdict for each image encoder whose numbers the job reads. The hospital admits the job only if its
@@ -170,7 +170,7 @@ public static class PolicyRules
             HospitalFaults.SamplingAbovePolicy, $"rate {RuleVerdict.Write(rate)}",
             $"at most {RuleVerdict.Write(policy.MaximumSamplingRate)}");
 
-        var releases = job.Limits.MostRounds + job.Outline.SpareReleases;
+        var releases = job.Limits.MaxRounds + job.Outline.SpareReleases;
         yield return RuleVerdict.Judge("maximum-rounds", releases <= policy.MaximumRounds,
             HospitalFaults.RoundsAbovePolicy, $"{releases} rounds, spare ones included",
             $"at most {policy.MaximumRounds}");
@@ -178,7 +178,7 @@ public static class PolicyRules
 
     private static RuleVerdict CheckParticipants(HospitalPolicy policy, Quorum quorum, int? invited)
     {
-        var hospitals = Math.Min(quorum.CountLeast(invited ?? 0), invited ?? int.MaxValue);
+        var hospitals = Math.Min(quorum.CountMin(invited ?? 0), invited ?? int.MaxValue);
         return RuleVerdict.Judge(
             "minimum-hospitals", hospitals >= policy.MinimumHospitals, PrivacyFaults.HospitalsBelowPolicy,
             $"rounds with {hospitals} hospitals", $"at least {policy.MinimumHospitals}");

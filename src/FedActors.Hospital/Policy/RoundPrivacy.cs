@@ -11,7 +11,7 @@ namespace FedActors.Hospital.Policy;
 /// <param name="Clock">Dates the ledger's records.</param>
 /// <param name="OwnKey">Verifies the heads that the hospital signed.</param>
 public sealed record RoundPrivacy(
-    IStoredLedger Ledger, PrivacyBudget Limit, NoiseSource Noise, TimeProvider Clock, SitePublicKey OwnKey)
+    IStoredLedger Ledger, PrivacyBudget Limit, NoiseSource Noise, TimeProvider Clock, SigningPublicKey OwnKey)
 {
     /// <inheritdoc cref="ChargeRequest.RunsOnce"/>
     public bool RunsOnce { get; init; }

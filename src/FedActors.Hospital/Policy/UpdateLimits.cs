@@ -17,12 +17,12 @@ public sealed record UpdateLimits(TrainingLimits Training)
     public AccessLevel MaximumAccess { get; init; } = AccessLevel.Private;
 
     /// <summary>A smaller <see cref="StudyPlan.MinimumCount"/> needs <see cref="AccessLevel.Trusted"/>.</summary>
-    public long MinimumCount { get; init; } = StudyPlan.UsualMinimumCount;
+    public long MinimumCount { get; init; } = StudyPlan.DefaultMinimumCount;
 
-    /// <summary>The largest <see cref="Disclosure.MostCells"/>.</summary>
+    /// <summary>The largest <see cref="AnalysisLimits.MaxCells"/>.</summary>
     public long MaximumCells { get; init; } = 10_000;
 
-    /// <summary>The smallest <see cref="Disclosure.PatientsPerCoefficient"/>.</summary>
+    /// <summary>The smallest <see cref="AnalysisLimits.PatientsPerCoefficient"/>.</summary>
     public long PatientsPerCoefficient { get; init; } = 3;
 
     /// <summary>The most bytes that the files of one author's unapproved jobs may occupy.</summary>

@@ -5,7 +5,7 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hospital.Records;
 
 //  Append-only file
-//      NAME.jsonl holds the lines, each linked to the one before (LinkedLine). NAME.head says where they end, so a
+//      NAME.jsonl holds the lines, each linked to the one before (ChainedEntry). NAME.head says where they end, so a
 //      cut-off end is found. A writer reads only the head and the last line's link.
 //  Writers:  any number of threads and processes. Each locks the head's file for one entry.
 //  Order:    write the line, flush it, write the head. After a crash, lines may follow the head. Whole ones count. A
@@ -49,7 +49,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     /// <summary>Checks the lines after a head, and passes on each sound one in order. Writers go on meanwhile.
     /// </summary>
     /// <param name="after">The default value stands for the beginning.</param>
-    public FileHead Read(FileHead after, Action<LinkedLine<T>> visit)
+    public FileHead Read(FileHead after, Action<ChainedEntry<T>> visit)
     {
         RequireHead();
         FileHead stored = default;
@@ -149,7 +149,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
 
     private static bool EndsLineAt(Stream lines, FileHead head)
     {
-        var expected = LinkedLine<T>.WriteEnd(head.Link);
+        var expected = ChainedEntry<T>.WriteEnd(head.Link);
         if (head.Bytes < expected.Length || head.Bytes > lines.Length)
             return false;
         var end = new byte[expected.Length];
@@ -159,7 +159,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     }
 
     // Reads the lines after a head. They must pass the stored head.
-    private FileHead Follow(Stream lines, FileHead from, FileHead stored, Action<LinkedLine<T>> visit)
+    private FileHead Follow(Stream lines, FileHead from, FileHead stored, Action<ChainedEntry<T>> visit)
     {
         if (from != default && !EndsLineAt(lines, from))
             throw new InvalidDataException($"The record does not have entry {from.Entries} where its head says.");
@@ -185,11 +185,11 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
         return head;
     }
 
-    private LinkedLine<T>? ReadLine(byte[] bytes, FileHead previous)
+    private ChainedEntry<T>? ReadLine(byte[] bytes, FileHead previous)
     {
         try
         {
-            return LinkedLine<T>.Read(bytes, previous, json);
+            return ChainedEntry<T>.Read(bytes, previous, json);
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {
@@ -221,7 +221,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     private FileHead AddLine(FileStream lines, FileHead head, DateTimeOffset time, T entry)
     {
         var salt = RandomNumberGenerator.GetHexString(SaltDigits, lowercase: true);
-        var line = new LinkedLine<T>(head.Entries + 1, time, entry, salt);
+        var line = new ChainedEntry<T>(head.Entries + 1, time, entry, salt);
         var bytes = line.Write(head.Link, json, out var link);
         if (lines.Length > head.Bytes)
             lines.SetLength(head.Bytes);

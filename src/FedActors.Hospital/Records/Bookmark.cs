@@ -4,7 +4,7 @@ using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 
-/// <summary>A small file with a place in the book of studies. Its loss only makes the node repeat something.</summary>
+/// <summary>A small file with a place in the study log. Its loss only makes the node repeat something.</summary>
 public sealed class Bookmark(string path)
 {
     /// <summary>0 if the file is missing or cannot be read.</summary>

@@ -36,17 +36,17 @@ public sealed class HospitalPatients
         HospitalNode plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
     {
         var key = KeyOf(plan, out var isNew);
-        var programs =
-            new HospitalPrograms(plan.Settings.Environments, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
+        var runnerOptions =
+            new RunnerOptions(plan.Settings.Environments, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
             {
                 ReadFile = new FileStore(plan.Data).Read,
                 LocateFile = new FileStore(plan.Data).Locate,
                 ProgramsAtOnce = plan.Settings.ProgramsAtOnce,
-                ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),
+                ConfirmTime = now => ClockMonitor.Read(plan.Data).FindConfirmedTime(now),
             };
         var datasets = plan.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
-        return new HospitalPatients(open([.. datasets], programs, key, LocateSnapshots(plan)), key, isNew);
+        return new HospitalPatients(open([.. datasets], runnerOptions, key, LocateSnapshots(plan)), key, isNew);
     }
 
     public static SnapshotFolder LocateSnapshots(HospitalNode plan) =>

@@ -8,7 +8,7 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// A hospital's files of its jobs: <c>jobs/STUDY.JOB.keys</c>, and one for each other <see cref="KeptFile"/>. A file
+/// A hospital's files of its jobs: <c>jobs/STUDY.JOB.keys</c>, and one for each other <see cref="JobFileKind"/>. A file
 /// is a list of parts, each after its length in four bytes. Only the node's user can read them.
 /// </summary>
 /// <param name="folder">Created with the first file.</param>
@@ -23,7 +23,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
 
     /// <summary>The files that a backup holds. Keys would open recorded sums, and a state is useless without them.
     /// </summary>
-    public static ImmutableArray<KeptFile> BackedUp { get; } = [KeptFile.Model, KeptFile.Result];
+    public static ImmutableArray<JobFileKind> BackedUp { get; } = [JobFileKind.Model, JobFileKind.Result];
 
     public ImmutableArray<string> ListJobs() => Use(folder, ImmutableArray<string> () =>
     {
@@ -33,7 +33,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return [.. names.Select(path => Path.GetFileNameWithoutExtension(path)).Distinct().Order()];
     });
 
-    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) => Use(NameFile(job, file), () =>
+    public IReadOnlyList<byte[]>? Read(string job, JobFileKind file) => Use(NameFile(job, file), () =>
     {
         var path = NameFile(job, file);
         if (!File.Exists(path))
@@ -42,13 +42,13 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return ReadParts(reader);
     });
 
-    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts)
+    public void Write(string job, JobFileKind file, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
         var path = NameFile(job, file);
         Use(path, () => Replace(path, parts));
     }
 
-    public void Delete(string job, KeptFile file) => Use(NameFile(job, file), () =>
+    public void Delete(string job, JobFileKind file) => Use(NameFile(job, file), () =>
     {
         if (!Directory.Exists(folder))
             return false;
@@ -57,7 +57,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return true;
     });
 
-    public string NameFile(string job, KeptFile file) => Path.Combine(folder, $"{job}.{EnumText.Of(file)}");
+    public string NameFile(string job, JobFileKind file) => Path.Combine(folder, $"{job}.{EnumText.Of(file)}");
 
     private static void WriteParts(Stream stream, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {

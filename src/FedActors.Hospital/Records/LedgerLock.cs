@@ -46,7 +46,7 @@ internal static class LedgerLock
     private struct Range
     {
         public short Type;
-        public short Whence;
+        public short Origin;
         public long Start;
         public long Length;
         public int Process;

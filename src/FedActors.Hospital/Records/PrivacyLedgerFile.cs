@@ -140,7 +140,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     internal static PrivacyLedgerFile? Open(
         Stream stream, Action flush, string scope, out PrivacyRefusal? refusal, string? path = null)
     {
-        var (ledger, damage, _) = LedgerReading.Of(stream);
+        var (ledger, damage, _) = LedgerContents.Of(stream);
         refusal = damage;
         if (damage is not null)
             return null;
@@ -164,7 +164,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     /// would raise the ledger's number above that of the head, and hide a restore.</para>
     /// </summary>
     /// <param name="own">The hospital's own public key.</param>
-    public LedgerDecision Witness(SignedLedgerHead held, SitePublicKey own, DateTimeOffset now) => Append(ledger =>
+    public LedgerDecision Witness(SignedLedgerHead held, SigningPublicKey own, DateTimeOffset now) => Append(ledger =>
     {
         if (held.Scope != ledger.Scope)
             return new LedgerDecision.Allowed([], ledger);
@@ -199,26 +199,27 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     /// before the damage.</param>
     /// <exception cref="IOException">The file cannot be read or written, or another process uses it.</exception>
     /// <exception cref="InvalidDataException">Not even the first record is valid.</exception>
-    public static PrivacyLedger Mend(
+    public static PrivacyLedger Repair(
         string path, string @operator, string reason, LedgerHead? known, PrivacyBudget charge, DateTimeOffset now,
         out string kept, long? sharedUpTo = null)
     {
         path = ResolveLink(path);
         using var file = OpenLocked(path);
-        var reading = LedgerReading.Of(file);
-        if (reading.Ledger is not { } ledger)
+        var contents = LedgerContents.Of(file);
+        if (contents.Ledger is not { } ledger)
             throw new InvalidDataException("Not even the first record of the ledger is valid.");
-        var shared = sharedUpTo is { } record ? LedgerReading.Of(file, record).Ledger!.Head : ledger.Head;
-        var mended = (LedgerDecision.Allowed)ledger.Reconcile(@operator, reason, known, shared, charge, now);
+        var shared = sharedUpTo is { } record ? LedgerContents.Of(file, record).Ledger!.Head : ledger.Head;
+        var repaired = (LedgerDecision.Allowed)ledger.Reconcile(@operator, reason, known, shared, charge, now);
         kept = Enumerable.Range(1, int.MaxValue)
             .Select(number => $"{path}.damaged-{number}").First(name => !File.Exists(name));
         File.Copy(path, kept);
-        var intact = new byte[reading.WholeBytes];
+        var intact = new byte[contents.WholeBytes];
         file.Position = 0;
         file.ReadExactly(intact);
-        PrivateFile.WriteAllBytes(path, [.. intact, .. mended.Records.SelectMany(LedgerCodec.Frame)], isFlushed: true);
+        PrivateFile.WriteAllBytes(
+            path, [.. intact, .. repaired.Records.SelectMany(LedgerCodec.Frame)], isFlushed: true);
         FolderFlush.Of(path);
-        return mended.Next;
+        return repaired.Next;
     }
 
     /// <summary>The refusal that corresponds to an exception from opening, reading or writing a ledger.</summary>
@@ -250,7 +251,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     // The ledger directly after a record. Null if there is no such record.
     private PrivacyLedger? ReplayUpTo(long sequence)
     {
-        var ledger = LedgerReading.Of(_stream, sequence).Ledger;
+        var ledger = LedgerContents.Of(_stream, sequence).Ledger;
         return ledger?.Head.Sequence == sequence ? ledger : null;
     }
 

@@ -13,7 +13,7 @@ namespace FedActors.Hospital.Records;
 /// The release record in a hospital's data folder: <c>releases.jsonl</c> and <c>releases.head</c>. The node's trainers
 /// and the officer's command line write it. Any number of threads and processes may use it at once.
 /// </summary>
-public sealed class ReleaseFile : IReleaseRecord, IChain
+public sealed class ReleaseFile : IReleaseRecord, IHashChain
 {
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -96,7 +96,7 @@ public sealed class ReleaseFile : IReleaseRecord, IChain
 
     /// <summary>Checks all lines, and passes on each sound one in order. Writers go on meanwhile.</summary>
     /// <exception cref="FaultException">FA-8201: the record was changed. FA-8200: it cannot be read.</exception>
-    public FileHead Verify(Action<LinkedLine<ReleaseEntry>> visit)
+    public FileHead Verify(Action<ChainedEntry<ReleaseEntry>> visit)
     {
         if (HasNodeRun() && !File.Exists(HeadPath))
             throw Damaged("The file releases.head is missing.");
@@ -128,7 +128,7 @@ public sealed class ReleaseFile : IReleaseRecord, IChain
         }
     }
 
-    private void Remember(LinkedLine<ReleaseEntry> line)
+    private void Remember(ChainedEntry<ReleaseEntry> line)
     {
         _links = _links.Add(line.Link);
         var entry = line.Entry;

@@ -71,17 +71,18 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     public string? Note { get; init; }
 
     /// <summary>The entry for the vector that answers an offer.</summary>
-    public static ReleaseEntry DescribeVector(HospitalId hospital, Permit permit, Offer offer, RoundTask round)
+    public static ReleaseEntry DescribeVector(
+        HospitalId hospital, JobAuthorization authorization, RoundOffer offer, RoundTask round)
     {
         var run = round.Run;
-        var entry = Begin(ReleaseKind.Vector, permit) with
+        var entry = Begin(ReleaseKind.Vector, authorization) with
         {
             Round = offer.Id.Round,
             Attempt = offer.Id.Attempt,
             Columns = run.Limits.Columns,
             Step = round.Step.Name,
             Noise = EnumText.Of(run.Job.Privacy.Mode),
-            Bytes = (long)round.PaddedWords * round.Code.ValueBytes,
+            Bytes = (long)round.PaddedWords * round.Encoding.ValueBytes,
             State = $"{round.State.Hash}",
             Partners = [.. offer.Invited.Where(other => other != hospital).Select(other => $"{other}")],
         };
@@ -94,12 +95,13 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
 
     /// <summary>The entry for the hospital's signature of a result.</summary>
     /// <param name="statement">What the signature says, in words.</param>
-    public static ReleaseEntry DescribeSignature(Permit permit, string statement) =>
-        Begin(ReleaseKind.Signature, permit) with { Note = statement };
+    public static ReleaseEntry DescribeSignature(JobAuthorization authorization, string statement) =>
+        Begin(ReleaseKind.Signature, authorization) with { Note = statement };
 
     /// <summary>The entry that tells the officer of a rejected sum.</summary>
-    public static ReleaseEntry DescribeRejection(Permit permit, RoundId id, ImmutableArray<HospitalId> hospitals) =>
-        Begin(ReleaseKind.Rejection, permit) with
+    public static ReleaseEntry DescribeRejection(
+        JobAuthorization authorization, RoundId id, ImmutableArray<HospitalId> hospitals) =>
+        Begin(ReleaseKind.Rejection, authorization) with
         {
             Round = id.Round,
             Attempt = id.Attempt,
@@ -130,6 +132,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Note = $"The node has started from an old copy of its disk. {loss}",
         };
 
-    private static ReleaseEntry Begin(ReleaseKind kind, Permit permit) =>
-        new(kind, permit.Job.Author, permit.Study.Plan.Name, permit.Job.Job.Terms.Name, $"{permit.Snapshot}");
+    private static ReleaseEntry Begin(ReleaseKind kind, JobAuthorization authorization) =>
+        new(kind, authorization.Job.Author, authorization.Study.Plan.Name, authorization.Job.Job.Terms.Name,
+            $"{authorization.Snapshot}");
 }

@@ -16,30 +16,30 @@ internal static class ClosedSubmissions
 
     /// <summary>Whether the hub has closed this submission, or has the job's last result.</summary>
     /// <param name="submission">If the author has not made this signature, the approved job's own one counts.</param>
-    public static bool Contains(Signature submission, SessionCall call)
+    public static bool Contains(Signature submission, SessionContext context)
     {
-        if (call.Read(call.JobName, KeptFile.Closed) is not { } closed)
+        if (context.Read(context.JobName, JobFileKind.Closed) is not { } closed)
             return false;
-        return Contains(closed, Name(IsGenuine(submission, call) ? submission : call.Job.Signature));
+        return Contains(closed, Name(HasValidSignature(submission, context) ? submission : context.Job.Signature));
     }
 
     /// <summary>Returns when the end is on the disk.</summary>
-    public static void Add(RoundProtocol.JobClosed end, SessionCall call)
+    public static void Add(RoundProtocol.JobClosed end, SessionContext context)
     {
-        var submission = end.Submission == default ? call.Job.Signature : end.Submission;
-        if (!end.IsFinal && !IsGenuine(submission, call))
+        var submission = end.Submission == default ? context.Job.Signature : end.Submission;
+        if (!end.IsFinal && !HasValidSignature(submission, context))
             return;
         var name = end.IsFinal ? All : Name(submission);
-        var closed = call.Read(call.JobName, KeptFile.Closed) ?? [];
+        var closed = context.Read(context.JobName, JobFileKind.Closed) ?? [];
         if (!Contains(closed, name))
-            call.Write(call.JobName, KeptFile.Closed, [.. closed.Select(known => known.AsMemory()), name]);
+            context.Write(context.JobName, JobFileKind.Closed, [.. closed.Select(known => known.AsMemory()), name]);
     }
 
     private static bool Contains(IReadOnlyList<byte[]> closed, byte[] name) =>
         closed.Any(known => known.SequenceEqual(All) || known.SequenceEqual(name));
 
-    private static bool IsGenuine(Signature submission, SessionCall call) =>
-        (call.Job with { Signature = submission }).IsGenuine(call.Roster);
+    private static bool HasValidSignature(Signature submission, SessionContext context) =>
+        (context.Job with { Signature = submission }).HasValidSignature(context.Roster);
 
     private static byte[] Name(Signature submission) => submission.Span[..(Signature.Size / 2)].ToArray();
 }

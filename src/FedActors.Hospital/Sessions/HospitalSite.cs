@@ -20,35 +20,36 @@ namespace FedActors.Hospital.Sessions;
 /// <param name="Analyses">Builds the analysis of a job. The hospital answers only the questions that follow from it.
 /// </param>
 public sealed record HospitalSite(
-    HospitalId Hospital, IHospitalData Data, SiteSecurity Security, AnalysisFactory Analyses)
+    HospitalId Hospital, IHospitalData Data, SecureAggregationOptions Security, AnalysisFactory Analyses)
 {
     /// <summary>Keeps each job's keys, state and result.</summary>
     public IJobStore Store { get; init; } = new MemoryJobStore();
 
     /// <summary>Makes the protection of one job's vectors. Only a large simulation sets another one.</summary>
-    public Func<ISumProtection> Protect { get; init; } = () => new BlindSums();
+    public Func<ISumProtection> Protect { get; init; } = () => new SecureAggregationClient();
 
     /// <summary>Lets the hospitals of one process fold each sum once. Only a simulation sets this.</summary>
-    public IUpdateCache? Folds { get; init; }
+    public IJobHistoryCache? Folds { get; init; }
 
     /// <inheritdoc cref="HospitalPolicy.ReviewsResults"/>
     public bool ReviewsResults => Privacy?.Policy.ReviewsResults == true;
 
     /// <summary>The one job of a simulated hospital that has no <see cref="Studies"/>.</summary>
-    public Permit? FixedPermit { get; init; }
+    public JobAuthorization? FixedAuthorization { get; init; }
 
     /// <summary>
-    /// The data officer's rules and the privacy ledger. Null if the hospital takes part in no job with noise.
+    /// The data officer's rules and the privacy ledger. Null if the hospital takes part in no job with differential
+    /// privacy.
     /// </summary>
-    public SitePrivacy? Privacy { get; init; }
+    public HospitalPrivacyOptions? Privacy { get; init; }
 
     /// <summary>Reads the rules as they are now. It returns the same object until they change. Null if they never
     /// change.</summary>
-    public Func<SitePrivacy>? ReadPrivacy { get; init; }
+    public Func<HospitalPrivacyOptions>? ReadPrivacy { get; init; }
 
     /// <summary>What the data officer has approved. Null only in a simulation that leaves out
     /// signatures.</summary>
-    public SiteStudies? Studies { get; init; }
+    public HospitalStudies? Studies { get; init; }
 
     /// <summary>Reads a file that has travelled with a job of a study; null if it is missing or damaged.</summary>
     public Func<string, AttachedFile, byte[]?> ReadFile { get; init; } = (_, _) => null;
@@ -64,13 +65,13 @@ public sealed record HospitalSite(
     }
 
     /// <summary>This site under changed rules.</summary>
-    public HospitalSite With(SitePrivacy privacy) => this with { Privacy = privacy };
+    public HospitalSite With(HospitalPrivacyOptions privacy) => this with { Privacy = privacy };
 
     /// <summary>This hospital as a party of the protocol.</summary>
     public Signer ToSigner() => new(Hospital, Security.Key, Security.Roster, Security.Random);
 
-    /// <summary>The ledger's head for a job with noise; null without a ledger. Hub and other hospitals remember it. So
-    /// nobody can put back an older ledger unnoticed.</summary>
+    /// <summary>The ledger's head for a job with differential privacy; null without a ledger. Hub and other hospitals
+    /// remember it. So nobody can put back an older ledger unnoticed.</summary>
     public SignedLedgerHead? SignLedgerHead()
     {
         if (Privacy?.Ledger?.Ledger is not { } ledger)
@@ -78,10 +79,10 @@ public sealed record HospitalSite(
         return SignedLedgerHead.By(Security.Key, Hospital, ledger.Scope, ledger.Head);
     }
 
-    /// <summary>What <see cref="StudyJudge"/> must know, under the rules that this site has.</summary>
-    public SiteFacts Describe(DateTimeOffset now)
+    /// <summary>What <see cref="JobAuthorizer"/> must know, under the rules that this site has.</summary>
+    public HospitalFacts Describe(DateTimeOffset now)
     {
-        var facts = new SiteFacts(Hospital, Renewed().Security.Roster, now) { Limits = Updates };
+        var facts = new HospitalFacts(Hospital, Renewed().Security.Roster, now) { Limits = Updates };
         return Privacy is null ? facts : facts with
         {
             Limits = Privacy.Policy.Updates,
@@ -93,7 +94,7 @@ public sealed record HospitalSite(
     }
 
     /// <summary>As <see cref="Describe"/>, but reads the policy and the clock. Only for the agent's workers.</summary>
-    public SiteFacts GatherFacts()
+    public HospitalFacts GatherFacts()
     {
         var current = ReadPrivacy is null ? this : With(ReadPrivacy());
         return current.Describe(Studies!.Clock.GetUtcNow());
@@ -103,10 +104,10 @@ public sealed record HospitalSite(
     public IReleaseRecord? Releases { get; init; }
 
     /// <summary>Notices an old copy of the records. Null in a simulation, which has no disk.</summary>
-    public RecordKeeper? Keeper { get; init; }
+    public RollbackDetector? RollbackDetector { get; init; }
 
     /// <summary>Records incidents. Null in a simulation, which has no officer.</summary>
-    public ReadingWatch? Readings { get; init; }
+    public IncidentRecorder? Readings { get; init; }
 
     /// <summary>Gets the name of a job and its outcome, unless the hospital disputes it. It never throws.</summary>
     public Action<string, JobOutcome> KeepResult { get; init; } = (_, _) => { };
@@ -124,13 +125,13 @@ public sealed record HospitalSite(
 /// <summary>A hospital's rules and ledger for jobs with differential privacy.</summary>
 /// <param name="Policy">The data officer's rules.</param>
 /// <param name="Ledger">The record of the spent privacy budget. Null if the file could not be opened.</param>
-/// <param name="Unavailable">Why the ledger could not be opened. The hospital then declines every job with noise for
-/// this reason.</param>
+/// <param name="Unavailable">Why the ledger could not be opened. The hospital then declines every job with differential
+/// privacy for this reason.</param>
 /// <param name="Random">The source of noise and samples: the operating system's generator.</param>
 /// <param name="Clock">The clock for the ledger's records.</param>
 /// <param name="PatientId">The column that tells which rows belong to one patient. Null if each row is a
 /// patient.</param>
-public sealed record SitePrivacy(
+public sealed record HospitalPrivacyOptions(
     HospitalPolicy Policy, IStoredLedger? Ledger, PrivacyRefusal? Unavailable, IRandomSource Random,
     TimeProvider Clock, string? PatientId = null)
 {
@@ -142,8 +143,8 @@ public sealed record SitePrivacy(
     /// </summary>
     public bool AllowsRepeats { get; init; }
 
-    /// <summary>The parts that a round with noise needs. Null without a ledger.</summary>
-    public RoundPrivacy? ForRound(SitePublicKey ownKey)
+    /// <summary>The parts that a round with differential privacy needs. Null without a ledger.</summary>
+    public RoundPrivacy? ForRound(SigningPublicKey ownKey)
     {
         if (Ledger is null)
             return null;
@@ -156,7 +157,7 @@ public sealed record SitePrivacy(
 /// <param name="Key">The hospital's signing key.</param>
 /// <param name="Roster">The members that the hospital trusts.</param>
 /// <param name="Random">The source of keys, seeds and shares.</param>
-public sealed record SiteSecurity(SiteKey Key, Roster Roster, IRandomSource Random)
+public sealed record SecureAggregationOptions(SigningKey Key, Roster Roster, IRandomSource Random)
 {
     /// <summary>Returns the current roster. Null if the members never change.</summary>
     public Func<Roster>? Newest { get; init; }

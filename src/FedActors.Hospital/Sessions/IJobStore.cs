@@ -5,7 +5,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hospital.Sessions;
 
 /// <summary>What a hospital keeps of a job on its disk.</summary>
-public enum KeptFile
+public enum JobFileKind
 {
     /// <summary>The job keys of all key generations. Deleted when the job closes. No backup holds them.</summary>
     Keys = 1,
@@ -19,7 +19,7 @@ public enum KeptFile
     /// <summary>The weights of that result.</summary>
     Model = 4,
 
-    /// <summary>A marker that exists while a job with noise reads patients. It shows a crash.</summary>
+    /// <summary>A marker that exists while a job with differential privacy reads patients. It shows a crash.</summary>
     Reading = 5,
 
     /// <summary>Without noise: the vector of the newest round, so that no repeat gets another one. Deleted with the
@@ -42,26 +42,26 @@ public interface IJobStore
 
     /// <summary>Null if the file is missing or damaged.</summary>
     /// <param name="job">The full name of an approved job, so it is a plain name.</param>
-    IReadOnlyList<byte[]>? Read(string job, KeptFile file);
+    IReadOnlyList<byte[]>? Read(string job, JobFileKind file);
 
     /// <summary>Replaces the file, all or nothing. Returns when it is durable.</summary>
-    void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts);
+    void Write(string job, JobFileKind file, ImmutableArray<ReadOnlyMemory<byte>> parts);
 
-    void Delete(string job, KeptFile file);
+    void Delete(string job, JobFileKind file);
 }
 
 /// <summary>Files in memory. They do not survive the process.</summary>
 public sealed class MemoryJobStore : IJobStore
 {
-    private readonly ConcurrentDictionary<(string Job, KeptFile File), byte[][]> _files = new();
+    private readonly ConcurrentDictionary<(string Job, JobFileKind File), byte[][]> _files = new();
 
     public ImmutableArray<string> ListJobs() => [.. _files.Keys.Select(key => key.Job).Distinct().Order()];
 
-    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) =>
+    public IReadOnlyList<byte[]>? Read(string job, JobFileKind file) =>
         _files.GetValueOrDefault((job, file))?.Select(part => part.ToArray()).ToList();
 
-    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) =>
+    public void Write(string job, JobFileKind file, ImmutableArray<ReadOnlyMemory<byte>> parts) =>
         _files[(job, file)] = [.. parts.Select(part => part.ToArray())];
 
-    public void Delete(string job, KeptFile file) => _files.TryRemove((job, file), out _);
+    public void Delete(string job, JobFileKind file) => _files.TryRemove((job, file), out _);
 }

@@ -9,39 +9,40 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Sessions;
 
-/// <summary>What stands between one job's vectors and the hub. Nodes have only <see cref="BlindSums"/>. A method that
-/// refuses throws <see cref="ObjectionException"/> or <see cref="FaultException"/>. Not thread-safe.</summary>
+/// <summary>What stands between one job's vectors and the hub. Nodes have only <see cref="SecureAggregationClient"/>. A
+/// method that refuses throws <see cref="RoundRefusedException"/> or <see cref="FaultException"/>. Not
+/// thread-safe.</summary>
 public interface ISumProtection : IDisposable
 {
     /// <summary>Whether the session keeps its last vector and its last answer, to repeat them.</summary>
     bool RepeatsAnswers => true;
 
     /// <summary>Answers a message of the <see cref="KeyProtocol"/>.</summary>
-    /// <param name="lastRound">As <see cref="Hello.LastRound"/>.</param>
-    void Exchange(IRoundMessage message, int lastRound, SessionCall call);
+    /// <param name="lastRound">As <see cref="KeyAnnouncement.LastRound"/>.</param>
+    void Exchange(IRoundMessage message, int lastRound, SessionContext context);
 
     /// <summary>The job key of the current key generation, which must be this one. Do not dispose it.</summary>
-    SecretKey RequireGeneration(Digest generation, SessionCall call);
+    SecretKey RequireGeneration(Digest generation, SessionContext context);
 
     /// <summary>Checks that the hospital may mask a vector for this offer.</summary>
-    void Check(Offer offer, RoundTask round, LastRelease last, SessionCall call);
+    void Check(RoundOffer offer, RoundTask round, LastRelease last, SessionContext context);
 
     /// <summary>The words of a true sum; null for any other sum.</summary>
     /// <param name="isWellFormed">Whether a true sum of this offer may have these hospitals.</param>
-    ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionCall call, out bool isWellFormed);
+    ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionContext context, out bool isWellFormed);
 
     /// <summary>The first answer of an attempt.</summary>
     /// <param name="vector">Changed in place. The answer may keep it.</param>
-    IRoundAnswer Mask(Offer offer, SumShape shape, byte[] vector, SessionCall call);
+    IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, SessionContext context);
 
     /// <summary>The answer to a later question of a guarded attempt.</summary>
-    IRoundAnswer Answer(IRoundMessage question, SessionCall call);
+    IRoundAnswer Answer(IRoundMessage question, SessionContext context);
 
     /// <summary>Wipes the secrets of the open attempt.</summary>
     void EndAttempt();
 
     /// <summary>Whose signatures a result needs before any researcher gets it.</summary>
-    ReleaseRule ChooseReleaseRule(JobHistory history, SessionCall call);
+    ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context);
 }
 
 /// <summary>Whose signatures a result needs before a hospital encrypts it to a researcher.</summary>

@@ -15,7 +15,7 @@ namespace FedActors.Hospital.Sessions;
 internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 {
     // A hub that sends false sums again and again must not fill the release record.
-    private const int MostRejections = 10;
+    private const int MaxRejections = 10;
 
     private readonly List<SignedLedgerHead> _heads = [];                        // not in the journal yet
     private GlobalModel _formerModel = GlobalModel.None;
@@ -40,59 +40,62 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
     /// <summary>Checks that the hub means the job that the hospital has approved, and takes what the hub adds.
     /// </summary>
-    public void Name(KeyProtocol.HelloWanted wanted, SessionCall call)
+    public void Name(KeyProtocol.AnnouncementRequested wanted, SessionContext context)
     {
-        if (wanted.Job != call.Job.Hash)
-            throw new ObjectionException(DropReason.NotApproved, JobFaults.OfferNotSigned,
-                $"The hub's job is not the job that {call.Job.Author} signed.");
+        if (wanted.Job != context.Job.Hash)
+            throw new RoundRefusedException(DropReason.NotApproved, JobFaults.OfferNotSigned,
+                $"The hub's job is not the job that {context.Job.Author} signed.");
         if (History is not null && wanted.NominalPatients != _nominalPatients)
-            throw new ObjectionException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
+            throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The job has begun with another plan. Give it another name.");
-        if (call.Site.Studies?.FindObstacle(call.Job.Job) is { } obstacle)
-            throw new ObjectionException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
+        if (context.Site.Studies?.FindObstacle(context.Job.Job) is { } obstacle)
+            throw new RoundRefusedException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
         _nominalPatients = wanted.NominalPatients;
-        _isClosed = ClosedSubmissions.Contains(wanted.Submission, call);
+        _isClosed = ClosedSubmissions.Contains(wanted.Submission, context);
         _hasLastResult = null;
     }
 
-    /// <inheritdoc cref="Hello.LastRound"/>
-    public int FindLastRound(SessionCall call) => Math.Max(ReadLastRelease(call).Round, History?.Rounds.Count ?? 0);
+    /// <inheritdoc cref="KeyAnnouncement.LastRound"/>
+    public int FindLastRound(SessionContext context) =>
+        Math.Max(ReadLastRelease(context).Round, History?.Rounds.Count ?? 0);
 
-    public LastRelease ReadLastRelease(SessionCall call) =>
-        _last ??= call.UseDisk(() => call.Site.Releases?.FindLast(call.JobName)) ?? LastRelease.None;
+    public LastRelease ReadLastRelease(SessionContext context) =>
+        _last ??= context.UseDisk(() => context.Site.Releases?.FindLast(context.JobName)) ?? LastRelease.None;
 
     /// <summary>The release record has a vector for the next round.</summary>
     public void NoteRelease() => _last = _last!.AfterVector(History!.NextRound, History.StateHash);
 
-    /// <summary>Checks that the job may go on. Without noise, a second model would reveal the sums in between.
-    /// </summary>
-    public void RequireOpen(SessionCall call)
+    /// <summary>Checks that the job may go on. Without differential privacy, a second model would reveal the sums in
+    /// between.</summary>
+    public void RequireOpen(SessionContext context)
     {
-        _hasLastResult ??= !call.Job.Outline.HasNoise && KeptResult.Read(call.JobName, call) is not null;
+        _hasLastResult ??= !context.Job.Outline.HasNoise && StoredResult.Read(context.JobName, context) is not null;
         if (_hasLastResult.Value)
-            throw new ObjectionException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
+            throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The hospital has signed a result of this job. To go on, submit a new job with start-from.");
         if (_isClosed)
-            throw new ObjectionException(DropReason.Refused, StudyFaults.JobRunsOnce,
+            throw new RoundRefusedException(DropReason.Refused, StudyFaults.JobRunsOnce,
                 "The hub has closed this job, and its author has not submitted it again since.");
     }
 
     /// <summary>Folds all that the hospital has. Returns what it must ask the hub for; null if it has reached the round
     /// of the question.</summary>
-    public IRoundAnswer? Reach(IRoundMessage question, SessionCall call)
+    public IRoundAnswer? Reach(IRoundMessage question, SessionContext context)
     {
         var id = question.Id;
         if (question is not RoundProtocol.Offered)
             _hasLastResult = null;
-        RequireNotAhead(id, ReadLastRelease(call).Round);
-        if (History is null && !TryBegin(call))
-            return new RoundProtocol.StartWanted(id, call.Hospital);
-        TakeShared(call);
+        RequireNotAhead(id, ReadLastRelease(context).Round);
+        if (History is null && !TryBegin(context))
+            return new RoundProtocol.StartRequested(id, context.Hospital);
+        TakeShared(context);
         RequireNotAhead(id, History!.NextRound);
         if (History.NextRound < id.Round && question is RoundProtocol.Offered { Previous: { } previous }
             && previous.Offer.Id.Round == History.NextRound)
-            Update(previous, call);
-        return History.NextRound < id.Round ? new RoundProtocol.SumsWanted(id, call.Hospital, History.NextRound) : null;
+            Update(previous, context);
+        return History.NextRound < id.Round
+            ? new RoundProtocol.SumsRequested(id, context.Hospital, History.NextRound)
+            : null;
     }
 
     public bool Awaits(RoundProtocol.Sums sums) => sums.Round == History?.NextRound;
@@ -101,37 +104,38 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     public int? MeasureSum(SealedSum sum) => FindShape(sum.Offer)?.Bytes;
 
     /// <inheritdoc cref="StartWeights.Expects"/>
-    public bool ExpectsStart(Payload file, SessionCall call) => new StartWeights(_nominalPatients, call).Expects(file);
+    public bool ExpectsStart(Payload file, SessionContext context) =>
+        new StartWeights(_nominalPatients, context).Expects(file);
 
     /// <summary>Folds the sums that the hospital has asked for.</summary>
     /// <param name="before">The round of the hub's question.</param>
-    public void Update(RoundProtocol.Sums sums, int before, SessionCall call)
+    public void Update(RoundProtocol.Sums sums, int before, SessionContext context)
     {
         if (sums.Rounds.IsEmpty)
-            throw new ObjectionException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
+            throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
                 $"The hub no longer has the sum of round {sums.Round}, which this hospital lacks.");
-        foreach (var sum in sums.Rounds.Take(before - sums.Round).TakeWhile(_ => !TakeShared(call)))
-            Update(sum, call);
+        foreach (var sum in sums.Rounds.Take(before - sums.Round).TakeWhile(_ => !TakeShared(context)))
+            Update(sum, context);
     }
 
     /// <summary>Begins with what the hub has sent.</summary>
     /// <param name="jobKey">Of the current key generation.</param>
-    public void Begin(Payload sent, SecretKey jobKey, SessionCall call)
+    public void Begin(Payload sent, SecretKey jobKey, SessionContext context)
     {
-        EarlierResult.Import(sent, jobKey, call);
-        Begin(() => new StartWeights(_nominalPatients, call).TryBegin()!, call);
+        WarmStartResult.Import(sent, jobKey, context);
+        Begin(() => new StartWeights(_nominalPatients, context).TryBegin()!, context);
     }
 
     /// <summary>Writes what no round waits for. A failure only makes the hub keep its sums for longer.</summary>
-    public void Store(SessionCall call)
+    public void Store(SessionContext context)
     {
-        var others = _heads.Where(head => head.Hospital != call.Hospital);
-        if (call.Witness.NewsIn([.. others], call.Roster) is [_, ..] news)
-            call.Effects.Write(new LedgerHeadsSeen(news));
+        var others = _heads.Where(head => head.Hospital != context.Hospital);
+        if (context.Witness.NewsIn([.. others], context.Roster) is [_, ..] news)
+            context.Effects.Write(new LedgerHeadsSeen(news));
         _heads.Clear();
         if (!IsStateDue)
             return;
-        call.Write(call.JobName, KeptFile.State, History!.Write());
+        context.Write(context.JobName, JobFileKind.State, History!.Write());
         Stored = History.Rounds.Count;
         _unstoredBytes = 0;
     }
@@ -159,53 +163,54 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     private static void RequireNotAhead(RoundId id, int own)
     {
         if (own > id.Round)
-            throw new ObjectionException(new Objection(DropReason.Ahead, $"It has reached round {own} of this job."));
+            throw new RoundRefusedException(
+                new RoundRefusal(DropReason.Ahead, $"It has reached round {own} of this job."));
     }
 
-    private bool TryBegin(SessionCall call)
+    private bool TryBegin(SessionContext context)
     {
-        var start = new StartWeights(_nominalPatients, call);
-        if ((call.Site.Folds?.Newest ?? start.TryBegin()) is not { } first)
+        var start = new StartWeights(_nominalPatients, context);
+        if ((context.Site.Folds?.Newest ?? start.TryBegin()) is not { } first)
             return false;
-        Begin(() => first, call);
+        Begin(() => first, context);
         return true;
     }
 
-    private void Begin(Func<JobHistory> begin, SessionCall call)
+    private void Begin(Func<JobHistory> begin, SessionContext context)
     {
-        History = call.Site.Folds is { } shared ? shared.Begin(begin) : begin();
+        History = context.Site.Folds is { } shared ? shared.Begin(begin) : begin();
         Stored = History.Rounds.Count;
     }
 
     // Whether another hospital of this process was ahead.
-    private bool TakeShared(SessionCall call)
+    private bool TakeShared(SessionContext context)
     {
-        if (call.Site.Folds?.Newest is not { } shared || shared.NextRound <= History!.NextRound)
+        if (context.Site.Folds?.Newest is not { } shared || shared.NextRound <= History!.NextRound)
             return false;
         History = shared;
         return true;
     }
 
-    private void Update(SealedSum sum, SessionCall call)
+    private void Update(SealedSum sum, SessionContext context)
     {
         var before = History!;
-        var id = new RoundId(call.JobName, before.NextRound, sum.Offer.Id.Attempt);
+        var id = new RoundId(context.JobName, before.NextRound, sum.Offer.Id.Attempt);
         var isWellFormed = false;
         JobHistory? next = null;
         if (sum.Offer.Id == id && FindShape(sum.Offer) is { } shape
-            && protection.Open(sum, shape, call, out isWellFormed) is { } words)
+            && protection.Open(sum, shape, context, out isWellFormed) is { } words)
         {
-            next = call.Site.Folds is { } shared
+            next = context.Site.Folds is { } shared
                 ? shared.Update(before, sum, () => before.Update(sum, words))
                 : before.Update(sum, words, buffers);
             buffers.ReturnIfRented(words);
         }
 
-        History = next ?? throw Reject(id, isWellFormed ? sum.ListHospitals() : [], call);
+        History = next ?? throw Reject(id, isWellFormed ? sum.ListHospitals() : [], context);
         _formerModel = before.State.Weights;
-        if (call.Job.Outline.HasNoise)
+        if (context.Job.Outline.HasNoise)
             NoteHeads(sum);
-        if (sum.Vector.Words.IsLarge && call.Site.Folds is null)
+        if (sum.Vector.Words.IsLarge && context.Site.Folds is null)
             _unstoredBytes += sum.Vector.Words.Length;
     }
 
@@ -220,7 +225,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     }
 
     // Null if no round of this job can have had this offer.
-    private SumShape? FindShape(Offer offer)
+    private SumShape? FindShape(RoundOffer offer)
     {
         try
         {
@@ -232,19 +237,19 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         }
     }
 
-    private ObjectionException Reject(RoundId id, ImmutableArray<HospitalId> hospitals, SessionCall call)
+    private RoundRefusedException Reject(RoundId id, ImmutableArray<HospitalId> hospitals, SessionContext context)
     {
-        var entry = ReleaseEntry.DescribeRejection(call.Permit, id, hospitals);
-        _last = ReadLastRelease(call).After(entry);
-        if (_rejections++ < MostRejections)
+        var entry = ReleaseEntry.DescribeRejection(context.Authorization, id, hospitals);
+        _last = ReadLastRelease(context).After(entry);
+        if (_rejections++ < MaxRejections)
         {
-            call.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", call.Hospital, id, entry.Note);
-            call.UseDisk(() => call.Site.Releases?.Append(entry));
+            context.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", context.Hospital, id, entry.Note);
+            context.UseDisk(() => context.Site.Releases?.Append(entry));
         }
 
-        var objection = Objection.Of(
+        var refusal = RoundRefusal.Of(
             DropReason.Rejected, SumFaults.SecaggBadSum,
             $"The sum of round {id.Round} has failed the hospital's check.");
-        return new ObjectionException(objection with { Subject = id.Round });
+        return new RoundRefusedException(refusal with { Subject = id.Round });
     }
 }

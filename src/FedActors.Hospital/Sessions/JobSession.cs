@@ -20,44 +20,44 @@ namespace FedActors.Hospital.Sessions;
 public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : IDisposable
 {
     private readonly JobReplay _replay = new(protection, buffers);
-    private readonly ReaderMail _mail = new();
+    private readonly ProgressReporter _reporter = new();
     private readonly HashSet<FaultNumber?> _logged = [];
     private Question? _waiting;                                                 // for sums, or for the job's start
-    private KeptVector? _kept;                                                  // the update, for a further attempt
+    private CachedVector? _kept;                                                  // the update, for a further attempt
     private Sent? _sent;
     private LentWords? _lent;
 
     /// <summary>Handles a request, and adds the answers to the call's effects. It never throws.</summary>
-    public void Handle(object request, SessionCall call)
+    public void Handle(object request, SessionContext context)
     {
-        var question = FindQuestion(request, call);
+        var question = FindQuestion(request, context);
         try
         {
-            Dispatch(request, call);
+            Dispatch(request, context);
         }
-        catch (ObjectionException e)
+        catch (RoundRefusedException e)
         {
-            Decline(question, e.Objection, call);
+            Decline(question, e.Refusal, context);
         }
         catch (FaultException e)
         {
             var fault = e.Faults[0];
-            Decline(question, Objection.Of(DropReason.Withdrew, fault.Number, fault.What), call);
+            Decline(question, RoundRefusal.Of(DropReason.Withdrew, fault.Number, fault.What), context);
         }
         // The hub's messages can cause any exception, and must not stop the hospital's other jobs.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            call.Effects.Error("{Number}: an unexpected error stopped a step at {Hospital}: {Reason}",
-                OwnFaults.Unexpected.Code(), call.Hospital, UnexpectedError.Locate(e));
+            context.Effects.Error("{Number}: an unexpected error stopped a step at {Hospital}: {Reason}",
+                InternalFaults.Unexpected.Code(), context.Hospital, UnexpectedError.Locate(e));
             const string Detail = "An unexpected error occurred at the hospital. See the hospital's log.";
-            Decline(question, new Objection(DropReason.Failed, Detail), call);
+            Decline(question, new RoundRefusal(DropReason.Failed, Detail), context);
         }
     }
 
     public void Dispose()
     {
         protection.Dispose();
-        _mail.Dispose();
+        _reporter.Dispose();
         ForgetVector();
         _sent = null;
         _lent = null;
@@ -65,134 +65,135 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         buffers.Clear();
     }
 
-    // The question that an objection answers; null if nobody waits.
-    private Question? FindQuestion(object request, SessionCall call) => request switch
+    // The question that a refusal answers; null if nobody waits.
+    private Question? FindQuestion(object request, SessionContext context) => request switch
     {
         RoundProtocol.Sums or RoundProtocol.StartSent => _waiting,
         RoundProtocol.AttemptClosed or RoundProtocol.JobClosed => null,
-        IRoundMessage message => new Question(message, call.Sender),
-        SessionRequest.Mask mask => new Question(new RoundProtocol.Offered(mask.Offer, OfferStage.Usual), call.Sender),
+        IRoundMessage message => new Question(message, context.Sender),
+        SessionRequest.Mask mask =>
+            new Question(new RoundProtocol.Offered(mask.Offer, OfferStage.Usual), context.Sender),
         SessionRequest.Repeat again =>
-            new Question(new RoundProtocol.Offered(again.Offer, OfferStage.Usual), call.Sender),
+            new Question(new RoundProtocol.Offered(again.Offer, OfferStage.Usual), context.Sender),
         _ => null,
     };
 
-    private void Dispatch(object request, SessionCall call)
+    private void Dispatch(object request, SessionContext context)
     {
         var isClosing = request is RoundProtocol.AttemptClosed or RoundProtocol.JobClosed;
         if (request is IRoundMessage && !isClosing)
-            call.UseDisk(() => call.Site.Keeper?.RequireCompared());
+            context.UseDisk(() => context.Site.RollbackDetector?.RequireCompared());
         switch (request)
         {
-            case KeyProtocol.HelloWanted wanted:
-                _replay.Name(wanted, call);
-                protection.Exchange(wanted, _replay.FindLastRound(call), call);
+            case KeyProtocol.AnnouncementRequested wanted:
+                _replay.Name(wanted, context);
+                protection.Exchange(wanted, _replay.FindLastRound(context), context);
                 break;
             case KeyProtocol.Members or KeyProtocol.AllKeys:
-                protection.Exchange((IRoundMessage)request, lastRound: 0, call);
+                protection.Exchange((IRoundMessage)request, lastRound: 0, context);
                 break;
-            case RoundProtocol.Offered or ResultProtocol.ResultWanted or ResultProtocol.ResultOffered:
-                Answer(new Question((IRoundMessage)request, call.Sender), call);
+            case RoundProtocol.Offered or ResultProtocol.ResultRequested or ResultProtocol.ResultOffered:
+                Answer(new Question((IRoundMessage)request, context.Sender), context);
                 break;
             case RoundProtocol.Sums sums when _waiting is not null && _replay.Awaits(sums):
-                ApplySums(sums, _waiting, call);
+                ApplySums(sums, _waiting, context);
                 break;
             case RoundProtocol.StartSent start when _waiting is not null && _replay.History is null:
-                ApplyStart(start, _waiting, call);
+                ApplyStart(start, _waiting, context);
                 break;
             case RoundProtocol.Inbox or RoundProtocol.Survivors or RoundProtocol.UnmaskRequest:
-                Send(protection.Answer((IRoundMessage)request, call), call);
+                Send(protection.Answer((IRoundMessage)request, context), context);
                 break;
-            case RoundProtocol.ModelWanted wanted:
-                var model = EarlierResult.Pack(protection.RequireGeneration(wanted.Generation, call), call);
-                call.Reply(new RoundProtocol.ModelSent(wanted.Id, call.Hospital, model));
+            case RoundProtocol.ModelRequested wanted:
+                var model = WarmStartResult.Pack(protection.RequireGeneration(wanted.Generation, context), context);
+                context.Reply(new RoundProtocol.ModelSent(wanted.Id, context.Hospital, model));
                 break;
-            case ResultProtocol.ReleaseWanted wanted:
+            case ResultProtocol.ReleaseRequested wanted:
                 buffers.Clear();
-                call.Reply(ResultSigner.Release(wanted, call));
+                context.Reply(ResultSigner.Release(wanted, context));
                 break;
             case RoundProtocol.AttemptClosed closed:
                 EndAttempt(closed.Id);
                 break;
             case RoundProtocol.JobClosed closed:
-                EndJob(closed, call);
+                EndJob(closed, context);
                 break;
             case SessionRequest own:
-                Dispatch(own, call);
+                Dispatch(own, context);
                 break;
         }
     }
 
-    private void Dispatch(SessionRequest request, SessionCall call)
+    private void Dispatch(SessionRequest request, SessionContext context)
     {
         switch (request)
         {
             case SessionRequest.Mask mask:
-                Mask(mask, call);
+                Mask(mask, context);
                 break;
             case SessionRequest.Repeat again when _sent?.Offer == again.Offer.Hash:
-                call.Reply(_sent.Answer);
+                context.Reply(_sent.Answer);
                 break;
             case SessionRequest.Repeat:
-                throw new ObjectionException(
+                throw new RoundRefusedException(
                     DropReason.NeedsKeys, SumFaults.SecaggSecretsLost,
                     "The hospital does not have its answer any more.");
             case SessionRequest.Decline decline:
                 EndAttempt(decline.Id);
-                var objection = decline.IsSealed ? EncryptReason(decline, call) : decline.Objection;
-                call.Reply(objection.ToMessage(decline.Id, call.Hospital));
+                var refusal = decline.IsSealed ? EncryptReason(decline, context) : decline.Refusal;
+                context.Reply(refusal.ToMessage(decline.Id, context.Hospital));
                 break;
             case SessionRequest.Store:
-                _replay.Store(call);
+                _replay.Store(context);
                 break;
             case SessionRequest.CloseSession:
-                Close(call);
+                Close(context);
                 break;
         }
     }
 
     // A file with another length is not fetched. Its sum then fails the check.
-    private void ApplySums(RoundProtocol.Sums sums, Question waiting, SessionCall call)
+    private void ApplySums(RoundProtocol.Sums sums, Question waiting, SessionContext context)
     {
         if (sums.GetPayload() is { IsInMemory: false } file && _replay.MeasureSum(sums.Rounds[0]) is { } length
             && length == file.Length)
         {
-            call.Effects.Send(call.Sender, new ExpectedFile(sums, length) { Buffers = buffers });
+            context.Effects.Send(context.Sender, new ExpectedFile(sums, length) { Buffers = buffers });
             return;
         }
 
-        _replay.Update(sums, waiting.Message.Id.Round, call);
-        Answer(waiting, call);
+        _replay.Update(sums, waiting.Message.Id.Round, context);
+        Answer(waiting, context);
     }
 
-    private void ApplyStart(RoundProtocol.StartSent start, Question waiting, SessionCall call)
+    private void ApplyStart(RoundProtocol.StartSent start, Question waiting, SessionContext context)
     {
-        var key = protection.RequireGeneration(waiting.Generation, call);
-        if (!start.Start.IsInMemory && _replay.ExpectsStart(start.Start, call))
+        var key = protection.RequireGeneration(waiting.Generation, context);
+        if (!start.Start.IsInMemory && _replay.ExpectsStart(start.Start, context))
         {
-            call.Effects.Send(call.Sender, new ExpectedFile(start, (int)start.Start.Length));
+            context.Effects.Send(context.Sender, new ExpectedFile(start, (int)start.Start.Length));
             return;
         }
 
-        _replay.Begin(start.Start, key, call);
-        Answer(waiting, call);
+        _replay.Begin(start.Start, key, context);
+        Answer(waiting, context);
     }
 
     // An offer or a request for the result needs the state after all earlier rounds. If the hospital lacks any of their
     // sums, it asks the hub for them, and the question waits.
-    private void Answer(Question question, SessionCall call)
+    private void Answer(Question question, SessionContext context)
     {
         var message = question.Message;
-        var key = protection.RequireGeneration(question.Generation, call);
+        var key = protection.RequireGeneration(question.Generation, context);
         _waiting = null;
-        RequireRoomInRecord(call);
+        RequireRecordCapacity(context);
         // The sum that comes now uses the memory of the last upload.
         if (_sent is not null && _sent.Answer.Id.IsBefore(message.Id))
             EndAttempt(_sent.Answer.Id);
-        if (_replay.Reach(message, call) is { } request)
+        if (_replay.Reach(message, context) is { } request)
         {
             _waiting = question;
-            call.Effects.Send(question.Sender, request);
+            context.Effects.Send(question.Sender, request);
             return;
         }
 
@@ -200,60 +201,62 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         if (_kept?.Round < history.NextRound)
             ForgetVector();
         if (message is RoundProtocol.Offered offered)
-            DeriveStep(offered, history, question.Sender, call);
+            DeriveStep(offered, history, question.Sender, context);
         else
-            SignResult(question, history, key, call);
+            SignResult(question, history, key, context);
     }
 
     // Each question can add an entry. The record itself counts them, because the hub can end a session.
-    private static void RequireRoomInRecord(SessionCall call)
+    private static void RequireRecordCapacity(SessionContext sessionContext)
     {
-        if (call.UseDisk(() => call.Site.Releases?.FindLast(call.JobName)) is { IsFull: true } last)
-            throw new ObjectionException(DropReason.Refused, HospitalFaults.TooManyAttempts,
+        if (sessionContext.UseDisk(
+            () => sessionContext.Site.Releases?.FindLast(sessionContext.JobName)) is { IsFull: true } last)
+            throw new RoundRefusedException(DropReason.Refused, HospitalFaults.TooManyAttempts,
                 $"The hub has repeated its questions so often that the job has {last.Entries} entries in this "
                     + "hospital's release record.");
     }
 
-    private void SignResult(Question question, JobHistory history, SecretKey key, SessionCall call)
+    private void SignResult(Question question, JobHistory history, SecretKey key, SessionContext context)
     {
         object answer = question.Message switch
         {
             ResultProtocol.ResultOffered { Result.Content.IsInMemory: false } named =>
-                ResultSigner.Expect(named, history, key, call),
+                ResultSigner.Expect(named, history, key, context),
             ResultProtocol.ResultOffered offered =>
-                ResultSigner.Judge(offered, history, key, protection.ChooseReleaseRule(history, call), call),
-            var wanted => ResultSigner.Propose(wanted.Id, history, key, call),
+                ResultSigner.Judge(offered, history, key, protection.ChooseReleaseRule(history, context), context),
+            var wanted => ResultSigner.Propose(wanted.Id, history, key, context),
         };
-        call.Effects.Send(question.Sender, answer);
+        context.Effects.Send(question.Sender, answer);
         if (_replay.HasHeads)
-            call.Tell(new SessionNews.StorageDue());
+            context.Tell(new SessionNotification.StorageDue());
     }
 
-    private void DeriveStep(RoundProtocol.Offered offered, JobHistory history, Peer sender, SessionCall call)
+    private void DeriveStep(RoundProtocol.Offered offered, JobHistory history, Peer sender, SessionContext context)
     {
         var offer = offered.Offer;
         if (history.NextStep is not { } step)
-            throw new ObjectionException(new Objection(DropReason.Done, "The job has no further round."));
-        if (_mail.IsDue(offered, history, call) && IsUnreviewed(history, call))
-            call.Effects.Send(sender, new RoundProtocol.Reported(offer.Id, _mail.Report(offered, history, call)));
-        _replay.RequireOpen(call);
+            throw new RoundRefusedException(new RoundRefusal(DropReason.Done, "The job has no further round."));
+        if (_reporter.IsDue(offered, history, context) && IsUnreviewed(history, context))
+            context.Effects.Send(
+                sender, new RoundProtocol.Reported(offer.Id, _reporter.Report(offered, history, context)));
+        _replay.RequireOpen(context);
 
         // With client sampling, the hub must have drawn the hospitals for this very step.
-        var samplesHospitals = call.Job.DrawsHospitals && step.FullWeight is not null;
+        var samplesHospitals = context.Job.DrawsHospitals && step.FullWeight is not null;
         var draw = samplesHospitals ? step.Iteration : 0;
         if (offer.Draw != draw)
-            throw new ObjectionException(
-                new Objection(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
+            throw new RoundRefusedException(
+                new RoundRefusal(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
         var round = history.Plan(offer.Participants);
-        var last = _replay.ReadLastRelease(call);
-        protection.Check(offer, round, last, call);
-        if (last.Round == offer.Id.Round && KeepsVector(call))
-            _kept ??= KeptVector.Read(call);
+        var last = _replay.ReadLastRelease(context);
+        protection.Check(offer, round, last, context);
+        if (last.Round == offer.Id.Round && KeepsVector(context))
+            _kept ??= CachedVector.Read(context);
         var hasVector = _kept?.Plan == history.Describe(round).Plan;
-        call.Tell(new SessionNews.StepDerived(offered, round, hasVector, sender));
+        context.Tell(new SessionNotification.StepDerived(offered, round, hasVector, sender));
     }
 
-    private void Mask(SessionRequest.Mask mask, SessionCall call)
+    private void Mask(SessionRequest.Mask mask, SessionContext context)
     {
         var history = _replay.History!;
         if (!ReferenceEquals(history.State, mask.Round.State))
@@ -267,21 +270,21 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         var shape = history.Describe(mask.Round);
         _replay.NoteRelease();
         var vector = mask.Update ?? _kept!.Vector;
-        if (KeepsVector(call))
+        if (KeepsVector(context))
         {
             if (mask.Update is not null)
             {
                 ForgetVector();
-                _kept = new KeptVector(history.NextRound, shape.Plan, vector);
+                _kept = new CachedVector(history.NextRound, shape.Plan, vector);
             }
 
             // After a crash, a program could compute another vector. Its rounds are long, so the write costs little.
             if (history.Run.Limits.StartsProcess)
-                _kept = _kept!.Store(call);
+                _kept = _kept!.Store(context);
             vector = CopyPadded(vector, shape.Bytes);
         }
 
-        var answer = Send(protection.Mask(mask.Offer, shape, vector, call), call);
+        var answer = Send(protection.Mask(mask.Offer, shape, vector, context), context);
         if (protection.RepeatsAnswers)
             _sent = new Sent(mask.Offer.Hash, answer);
     }
@@ -299,43 +302,43 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         var words = upload.Vector.Words;
         if (!words.IsLarge || !protection.RepeatsAnswers)
             return upload;
-        _lent ??= new LentWords(words.Bytes, new Loan());
+        _lent ??= new LentWords(words.Bytes, new BufferLease());
         var lent = new Payload.Lent(words.Length, words.Bytes, words.File, _lent.Loan);
         return upload with { Vector = upload.Vector with { Words = lent } };
     }
 
-    private IRoundAnswer Send(IRoundAnswer answer, SessionCall call)
+    private IRoundAnswer Send(IRoundAnswer answer, SessionContext context)
     {
         if (answer is RoundProtocol.Upload upload)
             answer = Lend(upload) with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
-        call.Reply(answer);
+        context.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
-            call.Tell(new SessionNews.StorageDue());
+            context.Tell(new SessionNotification.StorageDue());
         return answer;
     }
 
-    private Objection EncryptReason(SessionRequest.Decline decline, SessionCall call)
+    private RoundRefusal EncryptReason(SessionRequest.Decline decline, SessionContext context)
     {
-        if (IsUnreviewed(_replay.History!, call))
-            call.Reply(new RoundProtocol.Reported(decline.Id, _mail.Explain(decline.Objection, call)));
-        return new Objection(decline.Objection.Reason,
+        if (IsUnreviewed(_replay.History!, context))
+            context.Reply(new RoundProtocol.Reported(decline.Id, _reporter.Explain(decline.Refusal, context)));
+        return new RoundRefusal(decline.Refusal.Reason,
             "Its reason follows from the job's sums, so only the researchers can read it.", SumFaults.ReasonSealed);
     }
 
-    private bool IsUnreviewed(JobHistory history, SessionCall call) =>
-        protection.ChooseReleaseRule(history, call).Reviewers.IsEmpty;
+    private bool IsUnreviewed(JobHistory history, SessionContext context) =>
+        protection.ChooseReleaseRule(history, context).Reviewers.IsEmpty;
 
-    private void Decline(Question? question, Objection objection, SessionCall call)
+    private void Decline(Question? question, RoundRefusal refusal, SessionContext context)
     {
         if (question is null)
             return;
         if (question == _waiting)
             _waiting = null;
         var id = question.Message.Id;
-        var isRoutine = objection.Reason is DropReason.Done or DropReason.OtherDraw or DropReason.NeedsKeys;
-        if (!isRoutine && _logged.Add(objection.Number))
-            call.Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", call.Hospital, id, objection.Detail);
-        call.Effects.Send(question.Sender, objection.ToMessage(id, call.Hospital));
+        var isRoutine = refusal.Reason is DropReason.Done or DropReason.OtherDraw or DropReason.NeedsKeys;
+        if (!isRoutine && _logged.Add(refusal.Number))
+            context.Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", context.Hospital, id, refusal.Detail);
+        context.Effects.Send(question.Sender, refusal.ToMessage(id, context.Hospital));
     }
 
     private void EndAttempt(RoundId id)
@@ -362,43 +365,43 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
     }
 
     // With differential privacy, each attempt has a new update and a new charge.
-    private bool KeepsVector(SessionCall call) => !call.Job.Outline.HasNoise && protection.RepeatsAnswers;
+    private bool KeepsVector(SessionContext context) => !context.Job.Outline.HasNoise && protection.RepeatsAnswers;
 
     // The hub can end a session in many ways. The kept update must survive each of them.
-    private void Close(SessionCall call)
+    private void Close(SessionContext context)
     {
         var modelBytes = _replay.MeasureModel();
         try
         {
-            _kept?.Store(call);
+            _kept?.Store(context);
         }
         finally
         {
             Dispose();
-            LargeGarbage.Collect(modelBytes);
+            LargeObjectCollector.Collect(modelBytes);
         }
     }
 
-    private void EndJob(RoundProtocol.JobClosed closed, SessionCall call)
+    private void EndJob(RoundProtocol.JobClosed closed, SessionContext context)
     {
         // The keys must be deleted even if the disk is full.
         try
         {
-            ClosedSubmissions.Add(closed, call);
+            ClosedSubmissions.Add(closed, context);
         }
         finally
         {
             if (closed.IsFinal)
-                DeleteFiles(call);
+                DeleteFiles(context);
         }
     }
 
-    private void DeleteFiles(SessionCall call) => call.UseDisk(() =>
+    private void DeleteFiles(SessionContext context) => context.UseDisk(() =>
     {
         ForgetVector();
-        call.Site.Store.Delete(call.JobName, KeptFile.Vector);
-        call.Site.Store.Delete(call.JobName, KeptFile.State);
-        call.Site.Store.Delete(call.JobName, KeptFile.Keys);
+        context.Site.Store.Delete(context.JobName, JobFileKind.Vector);
+        context.Site.Store.Delete(context.JobName, JobFileKind.State);
+        context.Site.Store.Delete(context.JobName, JobFileKind.Keys);
         return true;
     });
 
@@ -408,7 +411,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
         public Digest Generation => Message switch
         {
             RoundProtocol.Offered offered => offered.Offer.Generation,
-            ResultProtocol.ResultWanted wanted => wanted.Generation,
+            ResultProtocol.ResultRequested wanted => wanted.Generation,
             ResultProtocol.ResultOffered offered => offered.Generation,
             _ => default,
         };
@@ -418,5 +421,5 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
     private sealed record Sent(Digest Offer, IRoundAnswer Answer);
 
     /// <summary>The words of the newest upload, which the connection may still read.</summary>
-    private sealed record LentWords(ByteString Words, Loan Loan);
+    private sealed record LentWords(ByteString Words, BufferLease Loan);
 }

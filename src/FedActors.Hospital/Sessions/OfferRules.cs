@@ -11,52 +11,53 @@ namespace FedActors.Hospital.Sessions;
 
 /// <summary>The hub chooses the hospitals and the kind of an attempt. These rules limit its choice, so that it cannot
 /// get two sums whose difference is a single vector, unless the officer has approved the level trusted. See
-/// BlindSums.md, "Offer".</summary>
+/// SecureAggregation.md, "Offer".</summary>
 public static class OfferRules
 {
     /// <summary>Why the hospital masks no vector for this offer; null if it does.</summary>
     /// <param name="study">The study's hospitals, sorted.</param>
-    public static Objection? Check(
-        Offer offer, RoundTask round, LastRelease last, SignedJob job, ImmutableArray<HospitalId> study)
+    public static RoundRefusal? Check(
+        RoundOffer offer, RoundTask round, LastRelease last, SignedJob job, ImmutableArray<HospitalId> study)
     {
-        if (CheckHospitals(offer, job, study) is { } objection)
-            return objection;
-        var least = Math.Max(round.Thresholds.MinSurvivors, Thresholds.LeastHospitals);
-        if (offer.Invited.Length < least)
-            return Weak($"{offer.Invited.Length} hospitals are invited, and a secure sum of this job needs {least}.");
+        if (CheckHospitals(offer, job, study) is { } refusal)
+            return refusal;
+        var min = Math.Max(round.Thresholds.MinSurvivors, Thresholds.MinHospitals);
+        if (offer.Invited.Length < min)
+            return Weak($"{offer.Invited.Length} hospitals are invited, and a secure sum of this job needs {min}.");
         if (round.KeepsCode && !job.NeedsAll
             && offer.Participants.Length > round.Quorum.Participation.CountInvited(study.Length))
             return Weak("The round has more participants than the job invites.");
         if (round.Overflows())
-            return Objection.Of(DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could wrap.");
-        // With noise, each attempt has a new vector and a new charge.
+            return RoundRefusal.Of(
+                DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could wrap.");
+        // With differential privacy, each attempt has a new vector and a new charge.
         return job.Outline.HasNoise ? null : CheckState(offer, round, last);
     }
 
     /// <summary>The rules that hold for the offer of every sum, also of one that the hospital has missed.</summary>
     /// <inheritdoc cref="Check" path="/param"/>
-    public static Objection? CheckHospitals(Offer offer, SignedJob job, ImmutableArray<HospitalId> study)
+    public static RoundRefusal? CheckHospitals(RoundOffer offer, SignedJob job, ImmutableArray<HospitalId> study)
     {
         if (!HospitalSet.IsSortedSubset(offer.Participants, study)
             || !HospitalSet.IsSortedSubset(offer.Invited, offer.Participants))
-            return Objection.Of(DropReason.NotApproved, JobFaults.OfferNotSigned,
+            return RoundRefusal.Of(DropReason.NotApproved, JobFaults.OfferNotSigned,
                 "The offer invites hospitals that are not in the study.");
         if (job.NeedsAll && offer.Invited.Length < study.Length)
-            return Objection.Of(DropReason.NotApproved, JobFaults.SameHospitalsOnly,
+            return RoundRefusal.Of(DropReason.NotApproved, JobFaults.SameHospitalsOnly,
                 "Every sum of this job must hold all hospitals of the study.");
         if (job.HasFixedHospitals && (offer.IsGuarded || offer.Invited.Length < offer.Participants.Length))
             return Weak("The job allows no dropouts.");
         return null;
     }
 
-    private static Objection? CheckState(Offer offer, RoundTask round, LastRelease last)
+    private static RoundRefusal? CheckState(RoundOffer offer, RoundTask round, LastRelease last)
     {
         if (last.Round != offer.Id.Round || last.State is null || last.State == $"{round.State.Hash}")
             return null;
-        return Objection.Of(DropReason.Refused, SumFaults.SecaggPlanMismatch,
+        return RoundRefusal.Of(DropReason.Refused, SumFaults.SecaggPlanMismatch,
             "The hospital has answered this round for another state.");
     }
 
-    private static Objection Weak(string what) =>
-        Objection.Of(DropReason.Refused, SumFaults.SecaggWeakParameters, what);
+    private static RoundRefusal Weak(string what) =>
+        RoundRefusal.Of(DropReason.Refused, SumFaults.SecaggWeakParameters, what);
 }

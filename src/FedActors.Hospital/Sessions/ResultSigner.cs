@@ -14,41 +14,43 @@ using FedActors.Runtime.Logs;
 namespace FedActors.Hospital.Sessions;
 
 /// <summary>A hospital's side of the <see cref="ResultProtocol"/>. Each method throws
-/// <see cref="ObjectionException"/> if the hospital does not answer.</summary>
+/// <see cref="RoundRefusedException"/> if the hospital does not answer.</summary>
 internal static class ResultSigner
 {
-    // Each held result is an entry in the book, and an alert. A hub that offers two in turn must not flood the officer.
-    private const int MostUnread = 10;
+    // Each held result is an entry in the study log, and an alert. A hub that offers two in turn must not flood the
+    // officer.
+    private const int MaxUnread = 10;
 
     /// <summary>The hospital's own outcome, under a new key.</summary>
     public static ResultProtocol.ResultProposed Propose(
-        RoundId id, JobHistory history, SecretKey jobKey, SessionCall call)
+        RoundId id, JobHistory history, SecretKey jobKey, SessionContext context)
     {
-        var own = history.Conclude(call.StudyHospitals);
+        var own = history.Conclude(context.StudyHospitals);
         // Another platform can have other last bits, and the hospitals that have signed accept no other bytes.
-        if (KeptResult.Read(call.JobName, call) is { } kept && JobOutcome.Parse(kept.Outcome) is { } signed
+        if (StoredResult.Read(context.JobName, context) is { } kept && JobOutcome.Parse(kept.Outcome) is { } signed
             && own.FindDifference(signed) is null)
             own = signed;
-        using var key = SecretKey.Draw(call.Random);
+        using var key = SecretKey.Draw(context.Random);
         var bytes = own.ToBytes();
-        var room = OutcomeRoom.Measure(history, bytes.Length);
-        var result = SealedResult.Pack(jobKey, history.Link, key, bytes, room, own.Fault is not null, call.Random);
-        return new ResultProtocol.ResultProposed(id, call.Hospital, result);
+        var room = OutcomePadding.Measure(history, bytes.Length);
+        var result = SealedResult.Pack(jobKey, history.Link, key, bytes, room, own.Fault is not null, context.Random);
+        return new ResultProtocol.ResultProposed(id, context.Hospital, result);
     }
 
     /// <summary>Lets the hospital fetch an offered result, if it is as long as the hospital's own.</summary>
     public static ExpectedFile Expect(
-        ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, SessionCall call)
+        ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, SessionContext context)
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
-        var own = history.Conclude(call.StudyHospitals).ToBytes();
-        var length = Cipher.MeasurePadded(OutcomeRoom.Measure(history, own.Length));
+        var own = history.Conclude(context.StudyHospitals).ToBytes();
+        var length = Cipher.MeasurePadded(OutcomePadding.Measure(history, own.Length));
         return offered.Result.Content.Length == length ? new ExpectedFile(offered, length) : throw RefuseResult();
     }
 
     /// <summary>Compares another hospital's outcome with this one's, records the verdict, and signs it.</summary>
     public static ResultProtocol.ResultAnswered Judge(
-        ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, ReleaseRule rule, SessionCall call)
+        ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, ReleaseRule rule,
+        SessionContext context)
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
         var bytes = ResultPart.Outcome.Decrypt(key, offered.Result.Content.Bytes);
@@ -56,140 +58,146 @@ internal static class ResultSigner
             || offered.Result.HasFailed != proposed.Fault is not null)
             throw RefuseResult();
 
-        var claim = proposed.Claim(call.Permit.Study, call.Job);
-        var signed = FindSigned(claim, call);
-        var difference = history.Conclude(call.StudyHospitals).FindDifference(proposed);
+        var claim = proposed.Claim(context.Authorization.Study, context.Job);
+        var signed = FindSigned(claim, context);
+        var difference = history.Conclude(context.StudyHospitals).FindDifference(proposed);
         var name = offered.Result.Name();
-        var kept = new KeptResult(call.Job.Hash, bytes, [])
+        var kept = new StoredResult(context.Job.Hash, bytes, [])
         {
             Sealed = name,
             Key = key.Span.ToArray(),
             Hold = rule,
-            Room = OutcomeRoom.Measure(history, bytes.Length),
-            ModelRoom = history.MeasureModelRoom(),
+            Room = OutcomePadding.Measure(history, bytes.Length),
+            PaddedModelLength = history.MeasurePaddedModelLength(),
         };
         var answer = difference is null
-            ? Agree(claim, proposed, kept, signed, history, call)
-            : Disagree(claim, difference, call);
-        var sealedAnswer = ResultPart.Verdict.Encrypt(key, answer.ToBytes(), call.Random);
-        var verdict = new SealedVerdict(call.Hospital, name, Agrees: difference is null, sealedAnswer);
-        return new ResultProtocol.ResultAnswered(offered.Id, verdict.SignedBy(call.Site.Security.Key, call.Job.Hash));
+            ? Agree(claim, proposed, kept, signed, history, context)
+            : Disagree(claim, difference, context);
+        var sealedAnswer = ResultPart.Verdict.Encrypt(key, answer.ToBytes(), context.Random);
+        var verdict = new SealedVerdict(context.Hospital, name, Agrees: difference is null, sealedAnswer);
+        return new ResultProtocol.ResultAnswered(
+            offered.Id, verdict.SignedBy(context.Site.Security.Key, context.Job.Hash));
     }
 
     /// <summary>Encrypts the key of a signed result to the study's researchers, once enough hospitals have signed.
     /// </summary>
-    public static ResultProtocol.Released Release(ResultProtocol.ReleaseWanted wanted, SessionCall call)
+    public static ResultProtocol.Released Release(ResultProtocol.ReleaseRequested wanted, SessionContext context)
     {
-        if (KeptResult.Read(call.JobName, call) is not { Key.Length: SecretKey.Size } kept
+        if (StoredResult.Read(context.JobName, context) is not { Key.Length: SecretKey.Size } kept
             || kept.Sealed != wanted.Result)
-            throw new ObjectionException(
+            throw new RoundRefusedException(
                 DropReason.Held, SumFaults.ResultHeld, "The hospital does not have this result.");
         using var key = SecretKey.Copy(kept.Key);
         if (kept.Hold is { } rule)
-            LiftHold(kept, rule, wanted.Verdicts, key, call).Write(call.JobName, call);
+            LiftHold(kept, rule, wanted.Verdicts, key, context).Write(context.JobName, context);
 
         var model = Payload.Empty;
-        if (wanted.WithModel && EarlierResult.Find(call.JobName, call) is { Result.WeightsSha256: not null } own)
+        if (wanted.WithModel
+            && WarmStartResult.Find(context.JobName, context) is { Result.WeightsSha256: not null } own)
         {
-            LargeGarbage.Collect(kept.ModelRoom);
-            var weights = own.ReadWeights(call).ToBytes();
-            model = Payload.Of(ResultPart.Model.Encrypt(key, weights.AsSpan(), call.Random, kept.ModelRoom));
+            LargeObjectCollector.Collect(kept.PaddedModelLength);
+            var weights = own.ReadWeights(context).ToBytes();
+            model = Payload.Of(ResultPart.Model.Encrypt(key, weights.AsSpan(), context.Random, kept.PaddedModelLength));
         }
 
-        var boxes = ReaderBox.PackForAll(key, call.ListReaders(), call.Random);
-        return new ResultProtocol.Released(wanted.Id, call.Hospital, wanted.Result, boxes, model);
+        var boxes = WrappedKey.PackForAll(key, context.ListReaders(), context.Random);
+        return new ResultProtocol.Released(wanted.Id, context.Hospital, wanted.Result, boxes, model);
     }
 
-    private static ObjectionException RefuseResult() => new(DropReason.Withdrew, SumFaults.SecaggMalformed,
+    private static RoundRefusedException RefuseResult() => new(DropReason.Withdrew, SumFaults.SecaggMalformed,
         "The offered result cannot be opened, or belongs to other sums than this hospital has folded.");
 
-    private static KeptResult LiftHold(
-        KeptResult kept, ReleaseRule rule, ImmutableArray<SealedVerdict> verdicts, SecretKey key, SessionCall call)
+    private static StoredResult LiftHold(
+        StoredResult kept, ReleaseRule rule, ImmutableArray<SealedVerdict> verdicts, SecretKey key,
+        SessionContext context)
     {
         var agreeing = verdicts.Where(verdict => verdict.Agrees && verdict.Result == kept.Sealed)
-            .DistinctBy(verdict => verdict.Hospital).Where(verdict => verdict.IsGenuine(call.Roster, call.Job.Hash))
+            .DistinctBy(verdict => verdict.Hospital)
+            .Where(verdict => verdict.HasValidSignature(context.Roster, context.Job.Hash))
             .ToList();
         var signers = agreeing.Select(verdict => verdict.Hospital).ToHashSet();
         if (rule.ListMissing(signers) is [_, ..] missing)
-            throw new ObjectionException(DropReason.Held, SumFaults.ResultHeld,
+            throw new RoundRefusedException(DropReason.Held, SumFaults.ResultHeld,
                 $"The result lacks signatures. These hospitals have not signed it: {string.Join(", ", missing)}.");
-        var others = agreeing.Where(verdict => verdict.Hospital != call.Hospital)
+        var others = agreeing.Where(verdict => verdict.Hospital != context.Hospital)
             .Select(verdict => verdict.Open(key)?.ToBytes()).OfType<byte[]>();
         return kept with { Hold = null, Answers = [kept.Answers[0], .. others] };
     }
 
-    // Null if the hospital has not signed this claim. Without noise, it does not even compare a second result. Its
-    // verdicts would let a researcher guess that result, one number after the other.
-    private static KeptResult? FindSigned(ResultClaim claim, SessionCall call)
+    // Null if the hospital has not signed this claim. Without differential privacy, it does not even compare a second
+    // result. Its verdicts would let a researcher guess that result, one number after the other.
+    private static StoredResult? FindSigned(ResultClaim claim, SessionContext context)
     {
-        if (KeptResult.Read(call.JobName, call) is not { } earlier)
+        if (StoredResult.Read(context.JobName, context) is not { } earlier)
             return null;
         if (JobOutcome.Parse(earlier.Outcome)?.Claim(claim.Study, claim.Job).ComputeHash() == claim.ComputeHash())
             return earlier;
-        if (call.Job.Outline.HasNoise)
+        if (context.Job.Outline.HasNoise)
             return null;
-        throw new ObjectionException(
+        throw new RoundRefusedException(
             DropReason.NotApproved, StudyFaults.JobRunsOnce, "The hospital has signed another result of this job.");
     }
 
     // The files come first. After a crash, they keep the hospital from signing another result.
     private static ResultAnswer Agree(
-        ResultClaim claim, JobOutcome outcome, KeptResult result, KeptResult? signed, JobHistory history,
-        SessionCall call)
+        ResultClaim claim, JobOutcome outcome, StoredResult result, StoredResult? signed, JobHistory history,
+        SessionContext context)
     {
-        if (signed is null && call.Site.ReviewsResults)
-            RequireReview(claim.Result, outcome, call);
+        if (signed is null && context.Site.ReviewsResults)
+            RequireReview(claim.Result, outcome, context);
 
-        var answer = signed is null ? null : FindOwn(signed, call);
-        answer ??= Sign(claim, ResultVerdict.Computed, detail: "", call);
+        var answer = signed is null ? null : FindOwn(signed, context);
+        answer ??= Sign(claim, ResultVerdict.Computed, detail: "", context);
         var hasModel = outcome.Model != default;
-        call.Write(call.JobName, KeptFile.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
-        (result with { Answers = [answer.ToBytes()] }).Write(call.JobName, call);
-        call.Site.KeepResult(call.JobName, outcome);
-        call.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Release record: link {Link}",
-            call.Hospital, call.JobName, ResultAnswer.Describe(answer.Verdict), answer.Link);
+        context.Write(
+            context.JobName, JobFileKind.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
+        (result with { Answers = [answer.ToBytes()] }).Write(context.JobName, context);
+        context.Site.KeepResult(context.JobName, outcome);
+        context.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Release record: link {Link}",
+            context.Hospital, context.JobName, ResultAnswer.Describe(answer.Verdict), answer.Link);
         return answer;
     }
 
     // The hub asks again until the officer has decided.
-    private static void RequireReview(Digest result, JobOutcome outcome, SessionCall call)
+    private static void RequireReview(Digest result, JobOutcome outcome, SessionContext context)
     {
-        var book = call.Site.Studies!.Book;
-        var job = book.Read().FindJob(call.JobName)!;
+        var studyLog = context.Site.Studies!.StudyLog;
+        var job = studyLog.Read().FindJob(context.JobName)!;
         if (job.Accepted?.Result == result)
             return;
-        if (job.Held?.Result != result && job.UnreadResults < MostUnread)
+        if (job.Held?.Result != result && job.UnreadResults < MaxUnread)
         {
-            call.Site.KeepResult(call.JobName, outcome);
-            call.UseDisk(() =>
+            context.Site.KeepResult(context.JobName, outcome);
+            context.UseDisk(() =>
             {
-                book.Write(_ => new StudyEvent.ResultHeld(call.Now, call.JobName, result));
+                studyLog.Write(_ => new StudyEvent.ResultHeld(context.Now, context.JobName, result));
                 return true;
             });
-            call.Effects.Warn(
-                LogEvents.Approval + " The result of job {Job} waits for the data officer", call.JobName);
+            context.Effects.Warn(
+                LogEvents.Approval + " The result of job {Job} waits for the data officer", context.JobName);
         }
-        throw new ObjectionException(DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
+        throw new RoundRefusedException(
+            DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
     }
 
-    private static ResultAnswer? FindOwn(KeptResult kept, SessionCall call) =>
-        ResultAnswer.Parse(kept.Answers[0]) is { } first && first.Hospital == call.Hospital ? first : null;
+    private static ResultAnswer? FindOwn(StoredResult kept, SessionContext context) =>
+        ResultAnswer.Parse(kept.Answers[0]) is { } first && first.Hospital == context.Hospital ? first : null;
 
-    private static ResultAnswer Disagree(ResultClaim claim, string difference, SessionCall call)
+    private static ResultAnswer Disagree(ResultClaim claim, string difference, SessionContext context)
     {
-        call.Effects.Error(
+        context.Effects.Error(
             "{Number}: {Hospital} computed another result of job {Job} than the hub has offered. {Detail}",
-            StudyFaults.ResultDisputed.Code(), call.Hospital, call.JobName, difference);
-        return Sign(claim, ResultVerdict.Differs, difference, call);
+            StudyFaults.ResultDisputed.Code(), context.Hospital, context.JobName, difference);
+        return Sign(claim, ResultVerdict.Differs, difference, context);
     }
 
-    private static ResultAnswer Sign(ResultClaim claim, ResultVerdict verdict, string detail, SessionCall call)
+    private static ResultAnswer Sign(ResultClaim claim, ResultVerdict verdict, string detail, SessionContext context)
     {
         var statement = $"The hospital {ResultAnswer.Describe(verdict)}. SHA-256 of result.json: {claim.Result}";
-        var link = call.UseDisk(
-            () => call.Site.Releases?.Append(ReleaseEntry.DescribeSignature(call.Permit, statement)));
-        var answer = new ResultAnswer(call.Hospital, verdict, detail, link.GetValueOrDefault(), Signature: default);
-        answer = answer with { Snapshot = call.Permit.SnapshotName, Version = SoftwareVersion.Text };
-        return answer.Sign(claim, call.Site.Security.Key);
+        var link = context.UseDisk(
+            () => context.Site.Releases?.Append(ReleaseEntry.DescribeSignature(context.Authorization, statement)));
+        var answer = new ResultAnswer(context.Hospital, verdict, detail, link.GetValueOrDefault(), Signature: default);
+        answer = answer with { Snapshot = context.Authorization.SnapshotName, Version = SoftwareVersion.Text };
+        return answer.Sign(claim, context.Site.Security.Key);
     }
 }

@@ -9,7 +9,7 @@ namespace FedActors.Hospital.Sessions;
 /// <summary>One request to a <see cref="JobSession"/>. The job's <see cref="SessionWorker"/> runs such tasks one
 /// after the other, so that the <see cref="HospitalMachine"/> can answer meanwhile. No task sees a patient.</summary>
 /// <param name="Request">A message of the hub, or a <see cref="SessionRequest"/>.</param>
-public sealed record SessionTask(JobSession Session, object Request, SessionCall Call)
+public sealed record SessionTask(JobSession Session, object Request, SessionContext Context)
 {
     /// <summary>Worker → machine. The machine writes the events and carries out the effects, unless the job has lost
     /// its approval meanwhile.</summary>
@@ -18,8 +18,8 @@ public sealed record SessionTask(JobSession Session, object Request, SessionCall
     /// <summary>Does the work on the caller's thread. It may wait for the disk.</summary>
     public Outcome Run()
     {
-        Session.Handle(Request, Call);
-        return new Outcome(this, Call.Effects.Build());
+        Session.Handle(Request, Context);
+        return new Outcome(this, Context.Effects.Build());
     }
 }
 
@@ -28,14 +28,14 @@ public abstract record SessionRequest
 {
     /// <summary>Send this vector. The release record has its entry.</summary>
     /// <param name="Update">The session owns it. Null for the vector that the session has kept.</param>
-    public sealed record Mask(Offer Offer, RoundTask Round, byte[]? Update) : SessionRequest;
+    public sealed record Mask(RoundOffer Offer, RoundTask Round, byte[]? Update) : SessionRequest;
 
     /// <summary>Send the answer to this offer again.</summary>
-    public sealed record Repeat(Offer Offer) : SessionRequest;
+    public sealed record Repeat(RoundOffer Offer) : SessionRequest;
 
     /// <summary>Leave the attempt, and tell the hub.</summary>
-    /// <param name="IsSealed">Whether only the job's researchers may read the objection.</param>
-    public sealed record Decline(RoundId Id, Objection Objection, bool IsSealed) : SessionRequest;
+    /// <param name="IsSealed">Whether only the job's researchers may read the refusal.</param>
+    public sealed record Decline(RoundId Id, RoundRefusal Refusal, bool IsSealed) : SessionRequest;
 
     /// <summary>Write what no round waits for: the state, and the heads of the other hospitals' ledgers.</summary>
     public sealed record Store : SessionRequest;
@@ -45,17 +45,17 @@ public abstract record SessionRequest
 }
 
 /// <summary>What a session tells its hospital's machine.</summary>
-public abstract record SessionNews
+public abstract record SessionNotification
 {
     /// <summary>The protocol allows an answer to this offer.</summary>
     /// <param name="HasVector">Whether the session has kept the vector from an earlier attempt.</param>
     /// <param name="Sender">Has made the offer.</param>
     public sealed record StepDerived(RoundProtocol.Offered Offered, RoundTask Round, bool HasVector, Peer Sender)
-        : SessionNews;
+        : SessionNotification;
 
     /// <summary>No offer of an earlier key generation can be answered any more.</summary>
-    public sealed record NewGeneration : SessionNews;
+    public sealed record NewGeneration : SessionNotification;
 
     /// <summary>The session has answered, and wants a <see cref="SessionRequest.Store"/>.</summary>
-    public sealed record StorageDue : SessionNews;
+    public sealed record StorageDue : SessionNotification;
 }

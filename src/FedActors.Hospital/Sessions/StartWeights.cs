@@ -10,18 +10,18 @@ namespace FedActors.Hospital.Sessions;
 /// <summary>
 /// Builds a job's analysis at a hospital, and finds its first state. A job starts from its seed, from weights that it
 /// brings, or from the released result of an earlier job.
-/// Each method throws <see cref="ObjectionException"/> if the job cannot begin here.
+/// Each method throws <see cref="RoundRefusedException"/> if the job cannot begin here.
 /// </summary>
 /// <param name="nominalPatients">What the hub has added.</param>
-internal sealed class StartWeights(long nominalPatients, SessionCall call)
+internal sealed class StartWeights(long nominalPatients, SessionContext context)
 {
     // The hospital has not seen the result that it imports. So it knows only a limit of its length.
-    private const long LongestImport = 128 << 20;
+    private const long ImportTimeout = 128 << 20;
 
     // The weights, and the state of an optimiser.
     private const int ModelsPerImport = 3;
 
-    private JobTerms Terms => call.Job.Job.Terms;
+    private JobTerms Terms => context.Job.Job.Terms;
 
     /// <summary>The hospital's stored state, or else the job's first state. Null if the hub must send something.
     /// </summary>
@@ -33,45 +33,45 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
             return Load(run) ?? Begin(run, ReadAttached(run));
         }
 
-        return EarlierResult.Find(name, call) is { IsLast: true } earlier ? Inherit(earlier) : null;
+        return WarmStartResult.Find(name, context) is { IsLast: true } earlier ? Inherit(earlier) : null;
     }
 
     /// <summary>Whether the earlier job's result can have the length of this file.</summary>
     public bool Expects(Payload file) =>
-        file.Length <= Math.Min(LongestImport + ModelsPerImport * call.Job.Outline.ModelBytes, Array.MaxLength);
+        file.Length <= Math.Min(ImportTimeout + ModelsPerImport * context.Job.Outline.ModelBytes, Array.MaxLength);
 
-    private static ObjectionException Refuse(string what) =>
+    private static RoundRefusedException Refuse(string what) =>
         new(DropReason.Refused, SumFaults.SecaggStartUnknown, what);
 
-    private static ObjectionException Refuse(Fault fault) => new(Objection.Of(fault));
+    private static RoundRefusedException Refuse(Fault fault) => new(RoundRefusal.Of(fault));
 
     private GlobalModel ReadAttached(AnalysisRun run)
     {
         if (Terms.FindFile(AttachedFile.Start) is not { } file)
             return GlobalModel.None;
-        if (call.Site.ReadFile(Terms.Study, file) is not { } bytes || bytes.Length != run.Model!.Bytes)
+        if (context.Site.ReadFile(Terms.Study, file) is not { } bytes || bytes.Length != run.Model!.Bytes)
             throw Refuse("The job's start weights are damaged, or they do not fit its model.");
         return run.Model.ReadParameters(GlobalModel.Unread(bytes, file.Sha256));
     }
 
-    private JobHistory Inherit(EarlierResult earlier)
+    private JobHistory Inherit(WarmStartResult earlier)
     {
         var asSigned = Open(JobStart.None, checksHospitals: false);
-        if (asSigned.Heir!.Inherit(earlier.Result) is not { } inherited)
+        if (asSigned.WarmStart!.Inherit(earlier.Result) is not { } inherited)
             throw Refuse(new Fault(JobFaults.NoModelToStartFrom,
                 $"Job '{Terms.EarlierJob}' has no model, or one with other layers or other inputs.",
                 "job.start-from",
                 "Both jobs need the same model, target and inputs."));
         var run = Open(new JobStart(asSigned.Model is null ? null : earlier.Parameters, inherited, nominalPatients));
-        return Load(run) ?? Begin(run, run.Model?.ReadParameters(earlier.ReadWeights(call)) ?? GlobalModel.None);
+        return Load(run) ?? Begin(run, run.Model?.ReadParameters(earlier.ReadWeights(context)) ?? GlobalModel.None);
     }
 
     private AnalysisRun Open(JobStart start, bool checksHospitals = true)
     {
         try
         {
-            var run = AnalysisRun.Open(call.Job.Job with { Start = start }, call.Site.Analyses);
-            if (checksHospitals && run.FindFaults(call.StudyHospitals, Terms.Name) is [var fault, ..])
+            var run = AnalysisRun.Open(context.Job.Job with { Start = start }, context.Site.Analyses);
+            if (checksHospitals && run.FindFaults(context.StudyHospitals, Terms.Name) is [var fault, ..])
                 throw Refuse(fault);
             return run;
         }
@@ -85,7 +85,7 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
     {
         try
         {
-            return JobHistory.Begin(run, weights, call.StudyHospitals.Length);
+            return JobHistory.Begin(run, weights, context.StudyHospitals.Length);
         }
         catch (FaultException e)
         {
@@ -94,7 +94,7 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
     }
 
     private JobHistory? Load(AnalysisRun run) =>
-        call.Read(call.JobName, KeptFile.State) is { } parts
-            ? JobHistory.Read(run, parts, call.StudyHospitals.Length)
+        context.Read(context.JobName, JobFileKind.State) is { } parts
+            ? JobHistory.Read(run, parts, context.StudyHospitals.Length)
             : null;
 }

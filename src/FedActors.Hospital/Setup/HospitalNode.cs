@@ -8,9 +8,9 @@ namespace FedActors.Hospital.Setup;
 
 /// <summary>What the code of a hospital needs of its node file. All paths are absolute.</summary>
 /// <param name="File">The path that faults name.</param>
-/// <param name="Data">The folder of the book of studies, the snapshots and the release record.</param>
+/// <param name="Data">The folder of the study log, the snapshots and the release record.</param>
 /// <param name="Identity">The folder of the private key and the members file.</param>
-public sealed record HospitalNode(string File, string Data, string Identity, HospitalPlan Settings)
+public sealed record HospitalNode(string File, string Data, string Identity, HospitalOptions Settings)
 {
     /// <summary>The analyses that the hospital knows.</summary>
     public AnalysisCatalog Analyses { get; init; } = AnalysisCatalog.BuiltIn;
@@ -23,11 +23,12 @@ public sealed record HospitalNode(string File, string Data, string Identity, Hos
     public static HospitalNode Read(string path, params IReadOnlyList<string> overrides)
     {
         var faults = new List<Fault>();
-        var node = HoconReader.Of(NodeText.Parse(path, overrides).WithFallback(Reference.Config), "node", path, faults);
+        var node = HoconReader.Of(
+            NodeFileText.Parse(path, overrides).WithFallback(ReferenceConfig.Config), "node", path, faults);
         if (node.Text("role") == "hub")
             throw RefuseHub(path);
-        var data = NodeText.ReadFolder(node, "data");
-        var identity = NodeText.ReadFolder(node, "identity");
+        var data = NodeFileText.ReadFolder(node, "data");
+        var identity = NodeFileText.ReadFolder(node, "identity");
         var settings = HospitalSection.Read(node.Section("hospital"));
         if (faults.Count > 0)
             throw new FaultException(faults);

@@ -14,32 +14,32 @@ namespace FedActors.Hospital.Setup;
 public static class HospitalSection
 {
     /// <param name="reader">The section. Receives the faults.</param>
-    public static HospitalPlan Read(HoconReader reader)
+    public static HospitalOptions Read(HoconReader reader)
     {
-        var attachment = Names.Read<Attachment>(reader, "attachment");
+        var attachment = EnumNames.Read<HubConnectionMode>(reader, "attachment");
         var cluster = ClusterSection.Read(reader.Section("cluster"), isHub: false);
         var privacy = ReadPrivacy(reader.Section("privacy"));
-        var hospital = new HospitalPlan(
+        var hospital = new HospitalOptions(
             [.. reader.Texts("hub").Select(text => HostPort.Read(reader, "hub", text)).OfType<HostPort>()],
-            ProxyPlan.Read(reader.Section("proxy")),
+            ProxyOptions.Read(reader.Section("proxy")),
             ReadDatasets(reader.Section("datasets"), privacy is not null), privacy, cluster)
         {
             Environments = EnvironmentSection.ReadAll(reader.Section("environments")),
             Limits = PolicyFile.DefaultUpdates with
             {
-                MaximumAccess = Names.Read<AccessLevel>(reader, "maximum-access"),
+                MaximumAccess = EnumNames.Read<AccessLevel>(reader, "maximum-access"),
             },
             OptedOut = reader.FilePath("opted-out", "") is { Length: > 0 } optedOut ? optedOut : null,
             ProgramsAtOnce = (int)reader.Integer("programs-at-once", 1, 1_000),
-            Management = ManagementPlan.Read(reader.Section("management"), isHub: false),
-            Console = ConsolePlan.Read(reader.Section("console")),
+            Management = ManagementOptions.Read(reader.Section("management"), isHub: false),
+            Console = ConsoleOptions.Read(reader.Section("console")),
         };
         reader.Done();
-        if (attachment == Attachment.Member && cluster is null)
+        if (attachment == HubConnectionMode.Member && cluster is null)
             reader.Report(InputFaults.MissingKey, "A member of the hub's cluster needs a list of the hub's nodes.",
                 "cluster.nodes",
                     "List the hub's nodes in cluster.nodes, and write this node's address in cluster.self.");
-        else if (attachment == Attachment.Outbound && cluster is not null)
+        else if (attachment == HubConnectionMode.Outbound && cluster is not null)
             reader.Report(HospitalFaults.SettingOfAnotherRole,
                 "A hospital with attachment = outbound is not in the hub's cluster.",
                 "cluster", "Remove the section, or set attachment = member.");
@@ -59,7 +59,7 @@ public static class HospitalSection
         return policy.Length == 0 || ledger.Length == 0 ? null : new PrivacyFiles(policy, ledger);
     }
 
-    private static ImmutableArray<DatasetPlan> ReadDatasets(HoconReader section, bool hasLedger)
+    private static ImmutableArray<DatasetOptions> ReadDatasets(HoconReader section, bool hasLedger)
     {
         if (section.Keys.Count == 0)
             section.Report(InputFaults.MissingKey, "The hospital has no dataset.", "",
@@ -67,10 +67,10 @@ public static class HospitalSection
         return [.. section.Keys.Select(name => ReadDataset(section.Section(name), name, hasLedger))];
     }
 
-    private static DatasetPlan ReadDataset(HoconReader dataset, string name, bool hasLedger)
+    private static DatasetOptions ReadDataset(HoconReader dataset, string name, bool hasLedger)
     {
         var dictionary = DictionaryFile.Locate(dataset, DictionarySection.Read);
         var source = PatientSection.Read(dataset) with { KeepsPatientsApart = hasLedger };
-        return new DatasetPlan(name, source, dictionary);
+        return new DatasetOptions(name, source, dictionary);
     }
 }

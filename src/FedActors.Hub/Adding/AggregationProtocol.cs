@@ -10,9 +10,9 @@ namespace FedActors.Hub.Adding;
 /// <code>
 ///   supervisor                           aggregator
 ///      │ ── AddVector ───────────────────▶ │   for each upload
-///      │ ── SumWanted ───────────────────▶ │
+///      │ ── SumRequested ───────────────────▶ │
 ///      │ ◀───────────────────────── Added ─ │
-///      │ ── UnmaskWanted ────────────────▶ │   only in a guarded attempt
+///      │ ── UnmaskRequested ────────────────▶ │   only in a guarded attempt
 ///      │ ◀──────────── Added or SumRefused ─ │
 /// </code>
 /// The aggregator keeps nothing that the supervisor cannot send again.
@@ -39,14 +39,14 @@ public static class AggregationProtocol
     public sealed record AddVector(RoundId Id, int Group, SealedVector Vector) : IAggregationMessage;
 
     /// <summary>Supervisor → aggregator. The other groups are dropped.</summary>
-    public sealed record SumWanted(RoundId Id, int Group) : IControlMessage
+    public sealed record SumRequested(RoundId Id, int Group) : IControlMessage
     {
         public bool IsValid() => RoundId.IsValid(Id) && Group >= 0;
     }
 
     /// <summary>Supervisor → aggregator. Remove the own masks of the survivors, and the pair masks of the dropouts.
     /// </summary>
-    public sealed record UnmaskWanted(RoundId Id, SealedVector Sum, Unmasking Masks) : IAggregationMessage;
+    public sealed record UnmaskRequested(RoundId Id, SealedVector Sum, UnmaskingKeys Masks) : IAggregationMessage;
 
     /// <summary>Aggregator → supervisor. A large sum has its name.</summary>
     public sealed record Added(RoundId Id, SealedVector Sum) : IAggregationMessage;

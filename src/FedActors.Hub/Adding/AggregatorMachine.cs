@@ -25,11 +25,11 @@ public sealed class AggregatorMachine : StateMachine
             case AddVector add:
                 Add(add.Group, add.Vector);
                 break;
-            case SumWanted wanted:
+            case SumRequested wanted:
                 Answer(wanted.Id, _sums[wanted.Group]);
                 _sums.Clear();
                 break;
-            case UnmaskWanted wanted:
+            case UnmaskRequested wanted:
                 Unmask(wanted);
                 break;
         }
@@ -50,7 +50,7 @@ public sealed class AggregatorMachine : StateMachine
     }
 
     // The supervisor's sum stays as it is, for another try with more shares.
-    private void Unmask(UnmaskWanted wanted)
+    private void Unmask(UnmaskRequested wanted)
     {
         var sum = CreateSum(wanted.Sum);
         sum.Add(wanted.Sum);

@@ -67,11 +67,11 @@ public static class BlobProtocol
     /// <param name="Part">From 0, in steps of <see cref="Protocol.Studies.AttachedFile.PartBytes"/>.</param>
     public sealed record GetPart(Digest Name, int Part, OwnedBlobs Owner);
 
-    /// <summary>Requester → store. Answered by <see cref="Lacking"/> or <see cref="BlobFailed"/>.</summary>
-    public sealed record ListLacking(OwnedBlobs Owner);
+    /// <summary>Requester → store. Answered by <see cref="MissingBlobs"/> or <see cref="BlobFailed"/>.</summary>
+    public sealed record ListMissingBlobs(OwnedBlobs Owner);
 
     /// <summary>The blobs that an owner needs, and has not stored.</summary>
-    public sealed record Lacking(ImmutableArray<Digest> Names);
+    public sealed record MissingBlobs(ImmutableArray<Digest> Names);
 
     public sealed record Found(Digest Name, ImmutableArray<byte> Bytes);
 

@@ -20,7 +20,7 @@ public sealed class BlobStore : ReceiveActor
     private const int PartBytes = AttachedFile.PartBytes;
 
     private readonly StateDatabase _database;
-    private readonly StorageTrouble _storage = StorageTrouble.Of(Context.System);
+    private readonly StorageHealth _storage = StorageHealth.Of(Context.System);
 
     // The connection stays open, because closing it would delete a database in memory.
     private DbConnection? _connection;
@@ -35,8 +35,8 @@ public sealed class BlobStore : ReceiveActor
                 ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
                 : new Missing(get.Name)));
         Receive<GetPart>(get => Try(get.Name, isWrite: false, connection => ReadPart(connection, get)));
-        Receive<ListLacking>(list => Try(name: default, isWrite: false, connection =>
-            new Lacking([.. list.Owner.Needed.Except(ListOwned(connection, list.Owner).Select(Digest.Parse))])));
+        Receive<ListMissingBlobs>(list => Try(name: default, isWrite: false, connection =>
+            new MissingBlobs([.. list.Owner.Needed.Except(ListOwned(connection, list.Owner).Select(Digest.Parse))])));
         Receive<Prune>(FreeSpace);
     }
 
@@ -82,7 +82,7 @@ public sealed class BlobStore : ReceiveActor
             connection.Command("SELECT sum(length(bytes)) FROM blobs WHERE sha256 = @name", ("@name", name));
         if (measure.ExecuteScalar() is not long length || length > Array.MaxLength)
             return null;
-        LargeGarbage.Collect(length);
+        LargeObjectCollector.Collect(length);
         var bytes = new byte[length];
         using var command =
             connection.Command("SELECT bytes FROM blobs WHERE sha256 = @name ORDER BY part", ("@name", name));
@@ -160,7 +160,7 @@ public sealed class BlobStore : ReceiveActor
         {
             _storage.Begin(e);
             Sender.Tell(new BlobFailed(name, e.Message));
-            FormerLeader.EndsAt(e, Context.System);
+            LeaderFencing.EndsAt(e, Context.System);
         }
         // The requester closes its file if it has waited too long.
         catch (Exception e) when (e is IOException or ObjectDisposedException)

@@ -4,13 +4,13 @@ namespace FedActors.Hub.Adding;
 /// <param name="Identity">The hub's signing key and the roster.</param>
 public sealed record HubContext(IHospitalView Hospitals, HubIdentity Identity)
 {
-    public const long UsualKeptSumBytes = 4L << 30;
+    public const long DefaultKeptSumBytes = 4L << 30;
 
     /// <summary>How long a job rests after its first failed attempt. Later pauses are longer.</summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The most bytes of large sums that a job keeps for hospitals that are behind.</summary>
-    public long KeptSumBytes { get; init; } = UsualKeptSumBytes;
+    public long KeptSumBytes { get; init; } = DefaultKeptSumBytes;
 
     /// <summary>Without masks, hospitals agree on no keys, a direct attempt may lose some of them, and one signs the
     /// result. The hospitals of nodes always use masks.</summary>

@@ -5,13 +5,13 @@ namespace FedActors.Hub.Adding;
 
 /// <summary>The hub's signing key and the members that it trusts.</summary>
 /// <param name="roster">Returns the current roster. A new members file changes it while the hub runs.</param>
-public sealed class HubIdentity(SiteKey key, Func<Roster> roster)
+public sealed class HubIdentity(SigningKey key, Func<Roster> roster)
 {
-    public HubIdentity(SiteKey key, Roster roster) : this(key, () => roster)
+    public HubIdentity(SigningKey key, Roster roster) : this(key, () => roster)
     {
     }
 
-    public SiteKey Key => key;
+    public SigningKey Key => key;
 
     public Roster Roster => roster();
 

@@ -9,7 +9,7 @@ namespace FedActors.Hub.Adding;
 public sealed record StartAggregator(Peer.Child Child, bool MayBeRemote) : Effect.StartChild(Child);
 
 /// <summary>From now on, and until the job closes, its hospitals may upload files of this length.</summary>
-public sealed record AllowFiles(string Job, long MostBytes) : Effect;
+public sealed record AllowFiles(string Job, long MaxBytes) : Effect;
 
 /// <summary>Connects a machine of the hub to Akka. Such a machine also reaches the blob store and the hospitals.
 /// </summary>
@@ -34,7 +34,7 @@ public sealed class HubMachineHost(IActorContext context, HubServices hub) : Mac
                 Start(start.Child, SecureAggregator.Props());
                 break;
             case AllowFiles allowed:
-                hub.Hospitals.AllowFiles(allowed.Job, allowed.MostBytes);
+                hub.Hospitals.AllowFiles(allowed.Job, allowed.MaxBytes);
                 break;
             default:
                 base.CarryOut(effect, timers);

@@ -24,5 +24,5 @@ public sealed record HubServices(IHospitalDirectory Hospitals, IActorRef Blobs, 
 public abstract record RemoteNode(IActorRef Host, Func<bool> IsThere)
 {
     /// <summary>The actor that stands in for an aggregator there.</summary>
-    public abstract Props CreateProxy(SiteKey hubKey);
+    public abstract Props CreateProxy(SigningKey hubKey);
 }

@@ -13,7 +13,7 @@ public interface IHospitalDirectory : IHospitalView
     bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender);
 
     /// <inheritdoc cref="Adding.AllowFiles"/>
-    void AllowFiles(string job, long mostBytes)
+    void AllowFiles(string job, long maxBytes)
     {
     }
 

@@ -12,19 +12,20 @@ namespace FedActors.Hub.Api;
 internal static class AuditCommands
 {
     // Without a name, all jobs are checked. The document's first fields describe the job of the link, else the default.
-    public static async Task<HubReply> VerifyAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
+    public static async Task<HubReply> VerifyAsync(
+        OperatorHub hub, VerifyAudit request, CancellationToken cancellationToken)
     {
         Digest link = default;
         if (request.Link is not null && !Digest.TryParse(request.Link, out link))
             throw new FaultException(new Fault(InputFaults.Usage, $"'{request.Link}' is not a link.", "--link",
                 "Write the 64 hex digits that 'audit verify' printed."));
-        var chosen = await hub.JobAsync(request.Job, cancel);
+        var chosen = await hub.JobAsync(request.Job, cancellationToken);
         var audits = new List<JobAudit>();
-        foreach (var job in request.Job is null ? (await hub.ViewAsync(cancel)).Jobs : [chosen])
+        foreach (var job in request.Job is null ? (await hub.ViewAsync(cancellationToken)).Jobs : [chosen])
         {
             try
             {
-                audits.Add(await AuditJobAsync(hub, job.Job.Name, cancel));
+                audits.Add(await AuditJobAsync(hub, job.Job.Name, cancellationToken));
             }
             // A job that waits for its approvals has no journal yet.
             catch (FaultException e) when (e.Faults[0].Number == HubFaults.NothingCommitted && request.Job is null)
@@ -43,14 +44,15 @@ internal static class AuditCommands
         return new AuditReport(name, verified, rounds, newest, noted, [.. journals]);
     }
 
-    private static async Task<JobAudit> AuditJobAsync(OperatorHub hub, string job, CancellationToken cancel)
+    private static async Task<JobAudit> AuditJobAsync(OperatorHub hub, string job, CancellationToken cancellationToken)
     {
-        var audited = await hub.AskAsync<SchedulerProtocol.Audited>(new SchedulerProtocol.AuditWanted(job), cancel);
-        var result = await hub.FindResultAsync(await hub.JobAsync(job, cancel), cancel);
+        var audited =
+            await hub.AskAsync<SchedulerProtocol.Audited>(new SchedulerProtocol.AuditRequested(job), cancellationToken);
+        var result = await hub.FindResultAsync(await hub.JobAsync(job, cancellationToken), cancellationToken);
         if (result is not null)
         {
-            await hub.LoadAsync(result.Result.Content, cancel);
-            await hub.LoadAsync(result.Model, cancel);
+            await hub.LoadAsync(result.Result.Content, cancellationToken);
+            await hub.LoadAsync(result.Model, cancellationToken);
         }
         return new JobAudit(job, audited.Links, result is not null);
     }

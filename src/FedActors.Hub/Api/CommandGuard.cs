@@ -26,7 +26,7 @@ public sealed record HubAction(string Command, string Object, ImmutableArray<Rol
 /// </summary>
 public static class CommandGuard
 {
-    private const int LongestValue = 200;
+    private const int MaxValueLength = 200;
 
     /// <summary>Does one action for <see cref="OperatorHub.Caller"/>.</summary>
     /// <param name="describe">Returns what the result adds to the action's object.</param>
@@ -36,8 +36,8 @@ public static class CommandGuard
         OperatorHub hub, HubAction action, Func<Task<T>> run, Func<T, string>? describe = null)
     {
         var caller = hub.Caller;
-        var entry = new TrailEntry(hub.Clock.GetUtcNow(), caller.Name, Names.Of(caller.Role), action.Command,
-            PeerText.Safe(action.Object), "begun");
+        var entry = new TrailEntry(hub.Clock.GetUtcNow(), caller.Name, EnumNames.Of(caller.Role), action.Command,
+            UntrustedText.Safe(action.Object), "begun");
         if (FindRefusal(hub, action) is { } refusal)
         {
             await AddAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
@@ -58,7 +58,7 @@ public static class CommandGuard
         }
         if (action.IsJournaled)
         {
-            var complete = $"{PeerText.Safe(describe?.Invoke(result) ?? "")} {entry.Object}".Trim();
+            var complete = $"{UntrustedText.Safe(describe?.Invoke(result) ?? "")} {entry.Object}".Trim();
             await WriteAsync(hub, entry with { Object = complete, Outcome = "accepted" });
         }
         return result;
@@ -67,7 +67,7 @@ public static class CommandGuard
     /// <summary>Runs a command. Its first reply, or its fault, is the outcome.</summary>
     internal static async IAsyncEnumerable<HubReply> RunAsync(
         OperatorHub hub, OperatorCommand command, OperatorRequest request,
-        Func<IAsyncEnumerable<HubReply>> handle, [EnumeratorCancellation] CancellationToken cancel)
+        Func<IAsyncEnumerable<HubReply>> handle, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var action = new HubAction($"{command.Group} {command.Name}", DescribeArguments(command, request),
             command.Roles, command.IsChange || command.IsExport);
@@ -86,7 +86,7 @@ public static class CommandGuard
 
         async Task<HubReply> StartAsync()
         {
-            replies = handle().GetAsyncEnumerator(cancel);
+            replies = handle().GetAsyncEnumerator(cancellationToken);
             await replies.MoveNextAsync();
             return replies.Current;
         }
@@ -102,10 +102,10 @@ public static class CommandGuard
         }
         catch (Exception e) when (e is DbException or TimeoutException)
         {
-            var trouble = hub.Storage();
+            var problem = hub.Storage();
             throw new FaultException(new Fault(JobFaults.HubNotReady,
-                $"The hub does not answer. {trouble?.What ?? "Its database cannot be used."}", "node.storage",
-                trouble?.Fix ?? "Check that the database runs and has free space. Then try again."));
+                $"The hub does not answer. {problem?.What ?? "Its database cannot be used."}", "node.storage",
+                problem?.Fix ?? "Check that the database runs and has free space. Then try again."));
         }
     }
 
@@ -114,7 +114,7 @@ public static class CommandGuard
         var caller = hub.Caller;
         if (!action.Roles.Contains(caller.Role))
             return new Fault(RuntimeFaults.RoleRefused,
-                $"The role {Names.Of(caller.Role)} may not run '{action.Command}'.", caller.Name,
+                $"The role {EnumNames.Of(caller.Role)} may not run '{action.Command}'.", caller.Name,
                 $"Use the identity of a person with one of these roles: {ListRoles(action)}.");
         // An expired file may still name a revoked person. People can then only help to replace the file.
         if (caller == Caller.Machine || action.Command.StartsWith("members ", StringComparison.Ordinal))
@@ -122,7 +122,7 @@ public static class CommandGuard
         return hub.Identity?.Members.CheckExpiry(hub.Clock.GetUtcNow());
     }
 
-    private static string ListRoles(HubAction action) => string.Join(", ", action.Roles.Select(Names.Of));
+    private static string ListRoles(HubAction action) => string.Join(", ", action.Roles.Select(EnumNames.Of));
 
     // If the hub did not answer in time, a change may still take effect. Its entry stays "begun".
     private static bool IsOutcome(FaultException refused, HubAction action)
@@ -136,12 +136,12 @@ public static class CommandGuard
     private static async Task AddAsync(OperatorHub hub, TrailEntry entry)
     {
         var count = hub.Caller == Caller.Machine ? 0 : hub.CountEntry(entry);
-        if (PersonQuota.CheckTrail(entry.Person, count) is not { } fault)
+        if (UserQuota.CheckTrail(entry.Person, count) is not { } fault)
         {
             await WriteAsync(hub, entry);
             return;
         }
-        if (count == PersonQuota.MostEntriesInHour + 1)
+        if (count == UserQuota.MaxEntriesInHour + 1)
             await WriteAsync(hub, entry with { Outcome = $"refused {fault.Code}" });
         throw new FaultException(fault);
     }
@@ -165,7 +165,7 @@ public static class CommandGuard
         foreach (var (name, value) in values.AsObject())
         {
             var text = $"{value}";
-            if (text.Length > LongestValue || text.Contains('\n'))
+            if (text.Length > MaxValueLength || text.Contains('\n'))
                 text = $"sha256:{Digest.Of(Encoding.UTF8.GetBytes(text)).ToString()[..16]}";
             if (text.Length > 0)
                 parts.Add($"{name}={text}");

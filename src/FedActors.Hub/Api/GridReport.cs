@@ -28,12 +28,13 @@ public static class GridReport
     }
 
     internal static async Task<HubReply> AnswerAsync(
-        OperatorHub hub, OperatorRequest.ShowGrid request, CancellationToken cancel)
+        OperatorHub hub, OperatorRequest.ShowGrid request, CancellationToken cancellationToken)
     {
-        var view = await hub.JobAsync(request.Job, cancel);
+        var view = await hub.JobAsync(request.Job, cancellationToken);
         var job = view.Job;
-        var study = (await hub.ViewAsync(cancel)).Studies.First(one => one.Hash == job.Signed.Study);
-        var grid = Describe(job.Name, study.Plan.Hospitals, await hub.RecordsAsync(view, cancel), request.Round);
+        var study = (await hub.ViewAsync(cancellationToken)).Studies.First(one => one.Hash == job.Signed.Study);
+        var grid =
+            Describe(job.Name, study.Plan.Hospitals, await hub.RecordsAsync(view, cancellationToken), request.Round);
         return grid with { Hidden = view.HidesRounds };
     }
 
@@ -52,5 +53,6 @@ public static class GridReport
         failure.Id.Round, failure.Reason,
         failure.Dropped.DistinctBy(drop => drop.Hospital).ToImmutableDictionary(drop => $"{drop.Hospital}", Explain));
 
-    private static string Explain(Dropout drop) => $"{RoundWords.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
+    private static string Explain(Dropout drop) =>
+        $"{RoundDescriptions.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
 }

@@ -11,64 +11,73 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's commands that submit, show and change jobs.</summary>
 public static class JobCommands
 {
-    internal static async Task<HubReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
+    internal static async Task<HubReply> SubmitAsync(
+        OperatorHub hub, SubmitJob request, CancellationToken cancellationToken)
     {
         var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
-        var submit = new SchedulerProtocol.Submit(signed, PeerText.Safe(request.FilePath))
+        var submit = new SchedulerProtocol.Submit(signed, UntrustedText.Safe(request.FilePath))
         {
             KnownEnds = request.KnownEnds,
         };
-        var accepted = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(submit, cancel);
+        var accepted = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(submit, cancellationToken);
         if (accepted is { WasNew: true, Notice: null })
-            await ThrowIfFailedAsync(hub, accepted.Job, cancel);
+            await ThrowIfFailedAsync(hub, accepted.Job, cancellationToken);
         return new JobAccepted(accepted.Job, Accepted: true, accepted.WasNew, accepted.Notice);
     }
 
     // The scheduler accepts a job once its hospitals have answered. If they have refused it, it has failed already.
-    private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
+    private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancellationToken)
     {
-        if ((await hub.JobAsync(name, cancel)).Job.Fault is { } fault && !IsSealed(fault))
+        if ((await hub.JobAsync(name, cancellationToken)).Job.Fault is { } fault && !IsSealed(fault))
             throw new FaultException(fault);
     }
 
     // The researcher's program reads such a reason when it follows the job.
     private static bool IsSealed(Fault fault) => fault.Number.IsAnyOf(SumFaults.EndedBySum, SumFaults.ReasonSealed);
 
-    internal static async Task<HubReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
+    internal static async Task<HubReply> AbortAsync(
+        OperatorHub hub, AbortJob request, CancellationToken cancellationToken)
     {
-        var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new SchedulerProtocol.Abort(job, ReasonOrDefault(request.Reason)), cancel);
+        var job = await FindNameAsync(hub, request.Name, cancellationToken);
+        return await ChangeJobAsync(
+            hub, new SchedulerProtocol.Abort(job, ReasonOrDefault(request.Reason)), cancellationToken);
     }
 
-    internal static async Task<HubReply> PauseAsync(OperatorHub hub, PauseJob request, CancellationToken cancel)
+    internal static async Task<HubReply> PauseAsync(
+        OperatorHub hub, PauseJob request, CancellationToken cancellationToken)
     {
-        var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new SchedulerProtocol.Pause(job, ReasonOrDefault(request.Reason)), cancel);
+        var job = await FindNameAsync(hub, request.Name, cancellationToken);
+        return await ChangeJobAsync(
+            hub, new SchedulerProtocol.Pause(job, ReasonOrDefault(request.Reason)), cancellationToken);
     }
 
-    internal static async Task<HubReply> ResumeAsync(OperatorHub hub, ResumeJob request, CancellationToken cancel)
+    internal static async Task<HubReply> ResumeAsync(
+        OperatorHub hub, ResumeJob request, CancellationToken cancellationToken)
     {
-        var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new SchedulerProtocol.Resume(job), cancel);
+        var job = await FindNameAsync(hub, request.Name, cancellationToken);
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Resume(job), cancellationToken);
     }
 
     // Returns the job's full name. Only the jobs that the caller may see are searched.
-    private static async Task<string> FindNameAsync(OperatorHub hub, string name, CancellationToken cancel) =>
-        (await hub.JobAsync(name, cancel)).Job.Name;
+    private static async Task<string> FindNameAsync(
+        OperatorHub hub, string name, CancellationToken cancellationToken) =>
+        (await hub.JobAsync(name, cancellationToken)).Job.Name;
 
-    internal static async Task<HubReply> ListAsync(OperatorHub hub, ListJobs request, CancellationToken cancel)
+    internal static async Task<HubReply> ListAsync(
+        OperatorHub hub, ListJobs request, CancellationToken cancellationToken)
     {
-        var view = await hub.ViewAsync(cancel);
+        var view = await hub.ViewAsync(cancellationToken);
         var storage = hub.Storage();
         return new JobListing([.. view.Jobs.Select(job => Describe(job, RoundReport.Reason(view, job, storage)))]);
     }
 
-    internal static async Task<HubReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
+    internal static async Task<HubReply> ShowAsync(
+        OperatorHub hub, ShowJob request, CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(request.Name, cancel);
+        var job = await hub.JobAsync(request.Name, cancellationToken);
         var signed = job.Job.Signed;
-        var records = await hub.RecordsAsync(job, cancel);
-        var view = await hub.ViewAsync(cancel);
+        var records = await hub.RecordsAsync(job, cancellationToken);
+        var view = await hub.ViewAsync(cancellationToken);
         return new JobDetails(Describe(job, RoundReport.Reason(view, job, hub.Storage())))
         {
             CommittedRounds = job.HidesRounds ? null : records.Committed.Length,
@@ -76,16 +85,16 @@ public static class JobCommands
             ModelRound = records.Committed.Select(round => round.Iteration).DefaultIfEmpty().Max(),
             UnfinishedStart = JobResults.FindUnfinishedStart(view, job),
             Method = signed.Outline.Method,
-            MinimumHospitals = signed.HasFixedHospitals ? null : signed.Job.Terms.Participation.CountLeast(),
+            MinimumHospitals = signed.HasFixedHospitals ? null : signed.Job.Terms.Participation.CountMin(),
             Privacy = signed.Outline.Privacy,
-            Result = await StudyCommands.FindResultStateAsync(hub, signed.Job.Terms, cancel),
+            Result = await StudyCommands.FindResultStateAsync(hub, signed.Job.Terms, cancellationToken),
         };
     }
 
     internal static async Task<HubReply> PrivacyAsync(
-        OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
+        OperatorHub hub, ShowPrivacy request, CancellationToken cancellationToken)
     {
-        var view = await hub.ViewAsync(cancel);
+        var view = await hub.ViewAsync(cancellationToken);
         var jobs = view.Jobs.Select(DescribeGuarantee);
         var ledgers = view.Ledgers.ListAll()
             .Select(head => new PrivacyListing.Ledger($"{head.Hospital}", head.Scope, $"{head.Head}"));

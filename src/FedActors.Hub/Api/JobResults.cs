@@ -16,43 +16,48 @@ public static class JobResults
 {
     /// <summary>The weights of a job's result, under the result's key.</summary>
     /// <exception cref="FaultException">The job has no model, or the hub cannot read its copy.</exception>
-    public static async Task<ByteString> ExportModelAsync(OperatorHub hub, string name, CancellationToken cancel)
+    public static async Task<ByteString> ExportModelAsync(
+        OperatorHub hub, string name, CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(name, cancel);
-        if (await hub.FindResultAsync(job, cancel) is not { Model: { Length: > 0 } model })
+        var job = await hub.JobAsync(name, cancellationToken);
+        if (await hub.FindResultAsync(job, cancellationToken) is not { Model: { Length: > 0 } model })
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{job.Job.Name}' has released no model.", name, "'job export' gives its result."));
-        return (await hub.LoadAsync(model, cancel)).Bytes;
+        return (await hub.LoadAsync(model, cancellationToken)).Bytes;
     }
 
-    internal static async Task<HubReply> ListLettersAsync(
-        OperatorHub hub, ListLetters request, CancellationToken cancel)
+    internal static async Task<HubReply> ListProgressAsync(
+        OperatorHub hub, ListLetters request, CancellationToken cancellationToken)
     {
-        var view = await hub.JobAsync(request.Name, cancel);
+        var view = await hub.JobAsync(request.Name, cancellationToken);
         var job = view.Job;
-        var records = await hub.RecordsAsync(view, cancel);
-        var letters = records.Letters.Where(letter => letter.Round == 0 || letter.Round > request.After)
-            .Select(letter => letter with { Boxes = SelectOwn(letter.Boxes, hub.Caller) });
+        var records = await hub.RecordsAsync(view, cancellationToken);
+        var letters = records.Progress.Where(progress => progress.Round == 0 || progress.Round > request.After)
+            .Select(
+                encryptedProgress => encryptedProgress with { Boxes = SelectOwn(encryptedProgress.Boxes, hub.Caller) });
         return new SealedLetters(job.Signed, records.Committed.Length, !job.Signers.IsEmpty, [.. letters]);
     }
 
-    internal static async Task<HubReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
+    internal static async Task<HubReply> ExportAsync(
+        OperatorHub hub, ExportJob request, CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(request.Name, cancel);
+        var job = await hub.JobAsync(request.Name, cancellationToken);
         if (job.Job.Signers.IsEmpty)
-            job = await AwaitNewestModelAsync(hub, job, cancel);
-        var result = await hub.FindResultAsync(job, cancel) ?? throw new FaultException(new Fault(SumFaults.ResultHeld,
+            job = await AwaitNewestModelAsync(hub, job, cancellationToken);
+        var result = await hub.FindResultAsync(job, cancellationToken)
+            ?? throw new FaultException(new Fault(SumFaults.ResultHeld,
             $"The hospitals have not released the newest model of job '{job.Job.Name}'.", "",
             "'rounds explain' names the hospitals that are missing. Export the job again when they are connected."));
 
-        var sealedResult = result.Result with { Content = await hub.LoadAsync(result.Result.Content, cancel) };
+        var sealedResult =
+            result.Result with { Content = await hub.LoadAsync(result.Result.Content, cancellationToken) };
         var own = result with
         {
             Result = sealedResult,
-            Boxes = await FindBoxesAsync(hub, job.Job.Name, result, cancel),
+            Boxes = await FindBoxesAsync(hub, job.Job.Name, result, cancellationToken),
             Model = result.Model.WithoutBytes(),
         };
-        var study = (await hub.ViewAsync(cancel)).Studies.First(one => one.Hash == job.Job.Signed.Study);
+        var study = (await hub.ViewAsync(cancellationToken)).Studies.First(one => one.Hash == job.Job.Signed.Study);
         return new SealedExport(study, job.Job.Signed, own);
     }
 
@@ -63,17 +68,17 @@ public static class JobResults
         return earlier is { Stage: JobStage.Aborted or JobStage.Failed } ? earlier.Job.Name : null;
     }
 
-    private static ImmutableArray<ReaderBox> SelectOwn(ImmutableArray<ReaderBox> boxes, Caller caller) =>
-        boxes.RemoveAll(box => box.Reader != caller.Key);
+    private static ImmutableArray<WrappedKey> SelectOwn(ImmutableArray<WrappedKey> boxes, Caller caller) =>
+        boxes.RemoveAll(wrappedKey => wrappedKey.Reader != caller.Key);
 
-    // A key that is newer than the result has no box yet.
-    private static async Task<ImmutableArray<ReaderBox>> FindBoxesAsync(
-        OperatorHub hub, string job, ReleasedResult result, CancellationToken cancel)
+    // A key that is newer than the result has no wrapped key yet.
+    private static async Task<ImmutableArray<WrappedKey>> FindBoxesAsync(
+        OperatorHub hub, string job, ReleasedResult result, CancellationToken cancellationToken)
     {
         if (SelectOwn(result.Boxes, hub.Caller) is [_, ..] known)
             return known;
-        var wanted = new SchedulerProtocol.BoxesWanted(job, result.Result.Name(), hub.Caller.Key);
-        if ((await hub.AskAsync<SchedulerProtocol.Boxes>(wanted, cancel)).All is [_, ..] boxes)
+        var wanted = new SchedulerProtocol.WrappedKeysRequested(job, result.Result.Name(), hub.Caller.Key);
+        if ((await hub.AskAsync<SchedulerProtocol.WrappedKeys>(wanted, cancellationToken)).All is [_, ..] boxes)
             return boxes;
         throw new FaultException(new Fault(JobFaults.KeyNotApproved,
             $"No hospital has encrypted the result of job '{job}' to your key.", "",
@@ -82,10 +87,10 @@ public static class JobResults
     }
 
     private static async Task<SchedulerProtocol.JobView> AwaitNewestModelAsync(
-        OperatorHub hub, SchedulerProtocol.JobView job, CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.JobView job, CancellationToken cancellationToken)
     {
         var name = job.Job.Name;
-        var hasModel = !job.Job.Signed.Outline.IsExact && await hub.HasTrainedAsync(job, cancel);
+        var hasModel = !job.Job.Signed.Outline.IsExact && await hub.HasTrainedAsync(job, cancellationToken);
         if (!job.Stage.IsOver() && !job.Job.WantsNewestModel)
             throw new FaultException(new Fault(HubFaults.NothingCommitted, $"Job '{name}' has not ended.", name,
                 hasModel && !job.HidesRounds
@@ -95,9 +100,10 @@ public static class JobResults
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{name}' has ended before it had a result.", name, "'job show' says why."));
 
-        await hub.AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.NewestModelWanted(name), cancel);
-        while ((job = await hub.JobAsync(name, cancel)).Job.WantsNewestModel)
-            await hub.AwaitNewsAsync(name, cancel);
+        await hub.AskAsync<SchedulerProtocol.CommandAccepted>(
+            new SchedulerProtocol.NewestModelRequested(name), cancellationToken);
+        while ((job = await hub.JobAsync(name, cancellationToken)).Job.WantsNewestModel)
+            await hub.AwaitUpdatesAsync(name, cancellationToken);
         return job;
     }
 }

@@ -12,23 +12,25 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's side of <c>members list|pull|push</c> and <c>audit list</c>.</summary>
 internal static class MemberCommands
 {
-    public static Task<HubReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancel) =>
+    public static Task<HubReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancellationToken) =>
         Task.FromResult<HubReply>(MembersText.Describe(Require(hub.Identity).Members));
 
-    public static async Task<HubReply> PullAsync(OperatorHub hub, PullRequests request, CancellationToken cancel)
+    public static async Task<HubReply> PullAsync(
+        OperatorHub hub, PullRequests request, CancellationToken cancellationToken)
     {
         var requests = await CommandGuard.UseDatabaseAsync(hub, Require(hub.Requests).List);
         return new RequestListing(requests);
     }
 
-    public static Task<HubReply> PushAsync(OperatorHub hub, PushMembers request, CancellationToken cancel)
+    public static Task<HubReply> PushAsync(OperatorHub hub, PushMembers request, CancellationToken cancellationToken)
     {
         var identity = Require(hub.Identity);
-        var isNew = identity.Accept(Encoding.UTF8.GetBytes(request.File), MembersFile.UsualName);
+        var isNew = identity.Accept(Encoding.UTF8.GetBytes(request.File), MembersFile.DefaultName);
         return Task.FromResult<HubReply>(new MembersPushed(identity.Roster.Version, isNew));
     }
 
-    public static async Task<HubReply> ListTrailAsync(OperatorHub hub, ListTrail request, CancellationToken cancel)
+    public static async Task<HubReply> ListTrailAsync(
+        OperatorHub hub, ListTrail request, CancellationToken cancellationToken)
     {
         var trail = Require(hub.Trail);
         var since = ParseDay(request.Since);
@@ -44,7 +46,8 @@ internal static class MemberCommands
             text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var day))
             return day;
         throw new FaultException(new Fault(
-            InputFaults.Usage, $"'{PeerText.Safe(text)}' is not a day.", "--since", "Write, for example, 2027-01-31."));
+            InputFaults.Usage, $"'{UntrustedText.Safe(text)}' is not a day.", "--since",
+            "Write, for example, 2027-01-31."));
     }
 
     private static T Require<T>(T? service) where T : class => service ?? throw new FaultException(

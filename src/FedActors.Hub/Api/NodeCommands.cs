@@ -11,24 +11,24 @@ namespace FedActors.Hub.Api;
 internal static class NodeCommands
 {
     public static async Task<HubReply> ListHospitalsAsync(
-        OperatorHub hub, ListHospitals request, CancellationToken cancel)
+        OperatorHub hub, ListHospitals request, CancellationToken cancellationToken)
     {
-        var hospitals = (await hub.CurrentViewAsync(cancel)).Hospitals;
+        var hospitals = (await hub.CurrentViewAsync(cancellationToken)).Hospitals;
         return new HospitalListing([.. hospitals.Select(Describe)]);
     }
 
     public static async Task<HubReply> ShowHospitalAsync(
-        OperatorHub hub, ShowHospital request, CancellationToken cancel)
+        OperatorHub hub, ShowHospital request, CancellationToken cancellationToken)
     {
-        var view = await hub.CurrentViewAsync(cancel);
+        var view = await hub.CurrentViewAsync(cancellationToken);
         var one = view.Hospitals.FirstOrDefault(known => known.Hospital.ToString() == request.Name)
             ?? throw new FaultException(new Fault(JobFaults.UnknownHospital,
                 $"There is no hospital named '{request.Name}'.",
                 "", $"The hospitals are: {string.Join(", ", view.Hospitals.Select(known => known.Hospital))}."));
         if (view.Jobs.IsEmpty)
             return Describe(one);
-        var job = await hub.JobAsync(request.Job, cancel);
-        var records = await hub.RecordsAsync(job, cancel);
+        var job = await hub.JobAsync(request.Job, cancellationToken);
+        var records = await hub.RecordsAsync(job, cancellationToken);
         var lost = records.Committed.SelectMany(record => record.Dropped)
             .Concat(records.Failures.SelectMany(failure => failure.Dropped))
             .Where(drop => drop.Hospital == one.Hospital).OrderBy(drop => drop.Reason);
@@ -42,13 +42,16 @@ internal static class NodeCommands
     }
 
     public static Task<HubReply> SuspendAsync(
-        OperatorHub hub, SuspendHospital request, CancellationToken cancel) =>
-        ChangeHospitalAsync(hub, new SchedulerProtocol.Suspend(request.Name, ReasonOrDefault(request.Reason)), cancel);
+        OperatorHub hub, SuspendHospital request, CancellationToken cancellationToken) =>
+        ChangeHospitalAsync(
+            hub, new SchedulerProtocol.Suspend(request.Name, ReasonOrDefault(request.Reason)), cancellationToken);
 
-    public static Task<HubReply> ResumeAsync(OperatorHub hub, ResumeHospital request, CancellationToken cancel) =>
-        ChangeHospitalAsync(hub, new SchedulerProtocol.Suspend(request.Name, null), cancel);
+    public static Task<HubReply> ResumeAsync(
+        OperatorHub hub, ResumeHospital request, CancellationToken cancellationToken) =>
+        ChangeHospitalAsync(hub, new SchedulerProtocol.Suspend(request.Name, null), cancellationToken);
 
-    public static Task<HubReply> ShowClusterAsync(OperatorHub hub, ShowCluster request, CancellationToken cancel)
+    public static Task<HubReply> ShowClusterAsync(
+        OperatorHub hub, ShowCluster request, CancellationToken cancellationToken)
     {
         var nodes = hub.Nodes().Select(node =>
             new NodeListing.Node(node.Address, node.Roles, node.Status, node.IsLeader, node.Version));

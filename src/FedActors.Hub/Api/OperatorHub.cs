@@ -65,11 +65,11 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
-    public async Task<SchedulerProtocol.View> ViewAsync(CancellationToken cancel)
+    public async Task<SchedulerProtocol.View> ViewAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return await CurrentViewAsync(cancel);
+            return await CurrentViewAsync(cancellationToken);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.HubNotReady && _last.View is not null)
         {
@@ -79,9 +79,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
     /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
-    public async Task<SchedulerProtocol.View> CurrentViewAsync(CancellationToken cancel)
+    public async Task<SchedulerProtocol.View> CurrentViewAsync(CancellationToken cancellationToken)
     {
-        var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
+        var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), cancellationToken);
         _last.View = view;
         return Restrict(view);
     }
@@ -91,77 +91,80 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <param name="name">STUDY.JOB, or only the name in the job's file.</param>
     /// <exception cref="FaultException">FA-7093: there is no such job. FA-8121: the job is older than the researcher's
     /// key, and the officers have not approved the key.</exception>
-    public async Task<SchedulerProtocol.JobView> JobAsync(string? name, CancellationToken cancel)
+    public async Task<SchedulerProtocol.JobView> JobAsync(string? name, CancellationToken cancellationToken)
     {
-        var job = ChooseJob((await ViewAsync(cancel)).Jobs, name);
+        var job = ChooseJob((await ViewAsync(cancellationToken)).Jobs, name);
         if (!Caller.MayReadResults || job.Job.CheckReader(Caller.Key) is null)
             return job;
         // The hub hears of an approval only when it asks the hospitals.
-        await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesWanted(), cancel);
-        job = ChooseJob((await ViewAsync(cancel)).Jobs, job.Job.Name);
+        await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesRequested(), cancellationToken);
+        job = ChooseJob((await ViewAsync(cancellationToken)).Jobs, job.Job.Name);
         return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(closed) : job;
     }
 
     /// <summary>Waits until the job has ended, or until it is time to show its progress again.</summary>
-    public Task AwaitNewsAsync(string job, CancellationToken cancel) =>
-        AskAsync<SchedulerProtocol.News>(new SchedulerProtocol.NewsWanted(job), cancel);
+    public Task AwaitUpdatesAsync(string job, CancellationToken cancellationToken) =>
+        AskAsync<SchedulerProtocol.JobUpdates>(new SchedulerProtocol.UpdatesRequested(job), cancellationToken);
 
     /// <summary>A job's rounds, as far as the caller may see them.</summary>
     /// <param name="job">As <see cref="JobAsync"/> has found it.</param>
-    public async Task<JobProtocol.JobRecords> RecordsAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
+    public async Task<JobProtocol.JobRecords> RecordsAsync(
+        SchedulerProtocol.JobView job, CancellationToken cancellationToken)
     {
-        var records = await AskRecordsAsync(job, cancel);
-        return job.HidesRounds ? ReviewScreen.Apply(records) : records;
+        var records = await AskRecordsAsync(job, cancellationToken);
+        return job.HidesRounds ? ReviewFilter.Apply(records) : records;
     }
 
     /// <summary>Whether the hospitals could release a model of this job.</summary>
-    public async Task<bool> HasTrainedAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
-        (await AskRecordsAsync(job, cancel)).Committed.Any(round => round.Iteration > 0);
+    public async Task<bool> HasTrainedAsync(SchedulerProtocol.JobView job, CancellationToken cancellationToken) =>
+        (await AskRecordsAsync(job, cancellationToken)).Committed.Any(round => round.Iteration > 0);
 
     /// <summary>Null unless the hospitals have released a result since the job was last submitted.</summary>
-    public async Task<ReleasedResult?> FindResultAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
-        job.Job.Signers.IsEmpty ? null : (await RecordsAsync(job, cancel)).Result;
+    public async Task<ReleasedResult?> FindResultAsync(
+        SchedulerProtocol.JobView job, CancellationToken cancellationToken) =>
+        job.Job.Signers.IsEmpty ? null : (await RecordsAsync(job, cancellationToken)).Result;
 
     /// <summary>A payload of the journal with its bytes. The store has checked the hash of a large one.</summary>
-    public async Task<Payload> LoadAsync(Payload payload, CancellationToken cancel)
+    public async Task<Payload> LoadAsync(Payload payload, CancellationToken cancellationToken)
     {
         if (payload.IsInMemory)
             return payload;
-        var wanted = new SchedulerProtocol.BlobWanted(payload.File!.Value);
-        var found = await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancel);
+        var wanted = new SchedulerProtocol.BlobRequested(payload.File!.Value);
+        var found = await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancellationToken);
         return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
     }
 
     /// <summary>The SHA-256 of each file that a study's jobs name, and that the hub lacks.</summary>
     /// <exception cref="FaultException">FA-8129: the caller has no such study.</exception>
-    public async Task<ImmutableArray<Digest>> ListLackingFilesAsync(string study, CancellationToken cancel)
+    public async Task<ImmutableArray<Digest>> ListMissingFilesAsync(string study, CancellationToken cancellationToken)
     {
-        var wanted = new SchedulerProtocol.LackingFilesWanted(study, Caller.Name);
-        return (await AskAsync<BlobProtocol.Lacking>(wanted, ModelTimeout, cancel)).Names;
+        var wanted = new SchedulerProtocol.MissingFilesRequested(study, Caller.Name);
+        return (await AskAsync<BlobProtocol.MissingBlobs>(wanted, ModelTimeout, cancellationToken)).Names;
     }
 
     /// <summary>Stores a file of a study's job. It passes through the disk, not through memory.</summary>
     /// <exception cref="FaultException">FA-8129: no job of the study names a file with these bytes.</exception>
-    public Task KeepFileAsync(string study, Stream content, CancellationToken cancel) => TakeTurnAsync(async () =>
+    public Task KeepFileAsync(string study, Stream content, CancellationToken cancellationToken) =>
+        AcquireAsync(async () =>
     {
-        await using var file = NamelessFile.Create(Folder);
-        await content.CopyToAsync(file, cancel);
+        await using var file = AnonymousTempFile.Create(Folder);
+        await content.CopyToAsync(file, cancellationToken);
         file.Position = 0;
-        var hash = new Digest(await SHA256.HashDataAsync(file, cancel));
+        var hash = new Digest(await SHA256.HashDataAsync(file, cancellationToken));
         file.Position = 0;
         // The store reads the file, so the file must stay open even if the sender leaves.
         var keep = new SchedulerProtocol.KeepFile(study, Caller.Name, hash, file.Length, file);
         await AskAsync<BlobProtocol.Stored>(keep, ModelTimeout, CancellationToken.None);
-    }, cancel);
+    }, cancellationToken);
 
     /// <summary>One part of a file of a study's job; empty if the hub lacks it.</summary>
     /// <exception cref="FaultException">FA-8129: the member has no such study.</exception>
     public async Task<ReadOnlyMemory<byte>> ReadFileAsync(
-        SchedulerProtocol.FilePartWanted wanted, CancellationToken cancel)
+        SchedulerProtocol.FilePartRequested wanted, CancellationToken cancellationToken)
     {
         try
         {
-            return (await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancel)).Bytes.AsMemory();
+            return (await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancellationToken)).Bytes.AsMemory();
         }
         catch (FaultException e) when (e.Faults[0].Number == FileFaults.BlobDamaged)
         {
@@ -170,26 +173,28 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The state of the job's open round. Null if none is open, or if the job hides it.</summary>
-    public async Task<RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
+    public async Task<RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancellationToken)
     {
         if (job.Stage != JobStage.Running || job.HidesRounds)
             return null;
-        var question = new SchedulerProtocol.Ask(job.Job.Name, new RoundStatusWanted());
-        return await AskAsync<IWireMessage>(question, cancel) as RoundStatus;
+        var question = new SchedulerProtocol.Ask(job.Job.Name, new RoundStatusRequested());
+        return await AskAsync<IWireMessage>(question, cancellationToken) as RoundStatus;
     }
 
     /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
-    public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Timeout, cancel);
+    public Task<T> AskAsync<T>(object question, CancellationToken cancellationToken) =>
+        AskAsync<T>(question, Timeout, cancellationToken);
 
-    private Task<JobProtocol.JobRecords> AskRecordsAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
+    private Task<JobProtocol.JobRecords> AskRecordsAsync(
+        SchedulerProtocol.JobView job, CancellationToken cancellationToken) =>
         AskAsync<JobProtocol.JobRecords>(
-            new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RecordsWanted()), cancel);
+            new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RecordsRequested()), cancellationToken);
 
     // A person's uploads run one after the other. So she cannot take much disk.
-    private async Task TakeTurnAsync(Func<Task> work, CancellationToken cancel)
+    private async Task AcquireAsync(Func<Task> work, CancellationToken cancellationToken)
     {
         var turn = _turns.GetOrAdd(Caller.Name, _ => new SemaphoreSlim(1));
-        await turn.WaitAsync(cancel);
+        await turn.WaitAsync(cancellationToken);
         try
         {
             await work();
@@ -230,11 +235,11 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
         var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study));
         if (Caller.MayReadResults)
-            jobs = [.. jobs.Select(ReviewScreen.Apply)];
+            jobs = [.. jobs.Select(ReviewFilter.Apply)];
         return view with { Studies = studies, Jobs = jobs };
     }
 
-    private async Task<T> AskAsync<T>(object question, TimeSpan timeout, CancellationToken cancel)
+    private async Task<T> AskAsync<T>(object question, TimeSpan timeout, CancellationToken cancellationToken)
     {
         object answer;
         try
@@ -242,7 +247,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             answer = Scheduler.IsNobody()
                 ? new SchedulerProtocol.NoScheduler(IsBeginning: false)
                 : await Scheduler.Ask<object>(
-                    question, _last.IsSilent || Storage() is not null ? ShortTimeout : timeout, cancel);
+                    question, _last.IsSilent || Storage() is not null ? ShortTimeout : timeout, cancellationToken);
             _last.IsSilent = false;
         }
         catch (AskTimeoutException)
@@ -267,9 +272,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     private FaultException NotReady()
     {
-        if (Storage() is { } trouble)
+        if (Storage() is { } problem)
             return new FaultException(new Fault(
-                JobFaults.HubNotReady, $"The hub does not answer. {trouble.What}", trouble.Where, trouble.Fix));
+                JobFaults.HubNotReady, $"The hub does not answer. {problem.What}", problem.Where, problem.Fix));
         return new FaultException(new Fault(JobFaults.HubNotReady, "The hub does not answer.", "",
             "The hub may be starting, or its machine may be busy. Try again in a moment. If that does not help, read "
                 + "the hub's log."));

@@ -11,17 +11,17 @@ internal static class Replies
 {
     /// <summary>Sends the change of a job to the scheduler, and says whether it has changed anything.</summary>
     public static async Task<HubReply> ChangeJobAsync(
-        OperatorHub hub, object change, CancellationToken cancel)
+        OperatorHub hub, object change, CancellationToken cancellationToken)
     {
-        var (job, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancel);
+        var (job, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancellationToken);
         return new JobChanged(job, wasNew);
     }
 
     /// <summary>As <see cref="ChangeJobAsync"/>, for a hospital.</summary>
     public static async Task<HubReply> ChangeHospitalAsync(
-        OperatorHub hub, SchedulerProtocol.Suspend change, CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.Suspend change, CancellationToken cancellationToken)
     {
-        var (hospital, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancel);
+        var (hospital, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancellationToken);
         return new HospitalChanged(hospital, wasNew);
     }
 
@@ -29,5 +29,5 @@ internal static class Replies
         [.. hospitals.Select(hospital => $"{hospital}")];
 
     public static string ReasonOrDefault(string? reason) =>
-        string.IsNullOrEmpty(reason) ? "No reason given." : PeerText.Safe(reason);
+        string.IsNullOrEmpty(reason) ? "No reason given." : UntrustedText.Safe(reason);
 }

@@ -11,7 +11,7 @@ namespace FedActors.Hub.Api;
 public sealed class RequestStore(StateDatabase database)
 {
     // One invitation cannot fill the database. A second request already shows the office that it was stolen.
-    private const int MostOfOneSerial = 4;
+    private const int MaxOfOneSerial = 4;
 
     /// <summary>Keeps a request, unless it is known. False if too many other keys have used this serial.</summary>
     /// <param name="serial">Of the invitation that the request relies on.</param>
@@ -23,7 +23,7 @@ public sealed class RequestStore(StateDatabase database)
         using var count = connection.Command(
             "SELECT COUNT(*) FROM join_requests WHERE serial = @serial AND public_key <> @key",
             ("serial", serial), ("key", key));
-        if ((long)count.ExecuteScalar()! >= MostOfOneSerial)
+        if ((long)count.ExecuteScalar()! >= MaxOfOneSerial)
             return false;
         connection.Execute("INSERT INTO join_requests VALUES (@serial, @key, @text) ON CONFLICT DO NOTHING",
             ("serial", serial), ("key", key), ("text", text));

@@ -11,20 +11,22 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's commands about rounds.</summary>
 internal static class RoundCommands
 {
-    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxHoldTime = TimeSpan.FromSeconds(3);
 
-    public static async Task<HubReply> ListAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
+    public static async Task<HubReply> ListAsync(
+        OperatorHub hub, ListRounds request, CancellationToken cancellationToken)
     {
-        var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
-        var records = await hub.RecordsAsync(job, cancel);
+        var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
+        var records = await hub.RecordsAsync(job, cancellationToken);
         return new RoundListing(job.Job.Name,
             [.. records.Committed.Select(RoundReport.Document)], [.. records.Failures.Select(RoundReport.Document)]);
     }
 
-    public static async Task<HubReply> ShowAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
+    public static async Task<HubReply> ShowAsync(
+        OperatorHub hub, ShowRound request, CancellationToken cancellationToken)
     {
-        var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
-        var committed = (await hub.RecordsAsync(job, cancel)).Committed;
+        var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
+        var committed = (await hub.RecordsAsync(job, cancellationToken)).Committed;
         var round = request.Round;
         if (round < 1 || round > committed.Length)
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
@@ -35,16 +37,16 @@ internal static class RoundCommands
     }
 
     public static async Task<HubReply> ExplainAsync(
-        OperatorHub hub, ExplainRound request, CancellationToken cancel)
+        OperatorHub hub, ExplainRound request, CancellationToken cancellationToken)
     {
-        var view = await hub.ViewAsync(cancel);
-        var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
+        var view = await hub.ViewAsync(cancellationToken);
+        var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
         var asked = request.Round;
         // The rounds are in the database that has failed.
         if (asked is null && !job.Stage.IsOver() && hub.Storage() is { } storage)
             return RoundReport.Blocked(view, job, storage);
-        var records = await hub.RecordsAsync(job, cancel);
-        var open = await hub.RoundAsync(job, cancel);
+        var records = await hub.RecordsAsync(job, cancellationToken);
+        var open = await hub.RoundAsync(job, cancellationToken);
         var newest = records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1);
         var round = asked ?? open?.Id.Round ?? newest;
         if (asked is not null && (round < 1 || round > records.Committed.Length + 1))
@@ -56,17 +58,17 @@ internal static class RoundCommands
     }
 
     public static async IAsyncEnumerable<HubReply> WatchAsync(
-        OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancel)
+        OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var job = await hub.JobAsync(name, cancel);
+        var job = await hub.JobAsync(name, cancellationToken);
         var committed = 0;
         var failures = 0;
         var told = "";
         DateTimeOffset? heldSince = null;
         while (true)
         {
-            job = await hub.JobAsync(job.Job.Name, cancel);
-            var records = await hub.RecordsAsync(job, cancel);
+            job = await hub.JobAsync(job.Job.Name, cancellationToken);
+            var records = await hub.RecordsAsync(job, cancellationToken);
             for (; failures < records.Failures.Length; failures++)
                 yield return RoundReport.Document(records.Failures[failures]);
             heldSince = committed < records.Committed.Length ? heldSince ?? hub.Clock.GetUtcNow() : null;
@@ -80,30 +82,30 @@ internal static class RoundCommands
                 yield return RoundReport.Document(records.Committed[committed]);
             if (job.Stage.IsOver())
             {
-                var start = JobResults.FindUnfinishedStart(await hub.ViewAsync(cancel), job);
+                var start = JobResults.FindUnfinishedStart(await hub.ViewAsync(cancellationToken), job);
                 yield return JobCommands.Describe(job, job.Job.Reason) with { UnfinishedStart = start };
                 yield break;
             }
-            var open = await hub.RoundAsync(job, cancel);
-            var view = await hub.ViewAsync(cancel);
+            var open = await hub.RoundAsync(job, cancellationToken);
+            var view = await hub.ViewAsync(cancellationToken);
             var now = RoundReport.Now(view, job, open, hub.Storage());
             var json = now.ToJson().GetRawText();
             var isNews = json != told && (open is not null || !RoundReport.RunsFreely(view, job, hub.Storage()));
-            var isInOrder = committed >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > LongestHold;
+            var isInOrder = committed >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > MaxHoldTime;
             if (isInOrder && isNews)
             {
                 told = json;
                 yield return now;
             }
-            await hub.AwaitNewsAsync(job.Job.Name, cancel);
+            await hub.AwaitUpdatesAsync(job.Job.Name, cancellationToken);
         }
     }
 
     // A researcher's line waits for the letter about its round. The last round has none: the result describes it.
     private static int CountReported(JobProtocol.JobRecords records, TimeSpan? held)
     {
-        var reported = records.Letters.Select(letter => letter.Round).DefaultIfEmpty().Max();
-        var overdue = held > LongestHold ? records.Committed.Length - 1 : 0;
+        var reported = records.Progress.Select(progress => progress.Round).DefaultIfEmpty().Max();
+        var overdue = held > MaxHoldTime ? records.Committed.Length - 1 : 0;
         return Math.Min(records.Committed.Length, Math.Max(reported, overdue));
     }
 }

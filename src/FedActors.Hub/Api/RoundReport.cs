@@ -117,13 +117,13 @@ public static class RoundReport
         var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
         var attached = view.Hospitals.Length - away.Length;
         var participation = job.Job.Signed.Job.Terms.Participation;
-        if (attached >= participation.CountLeast() && !participation.Require.Any(away.Contains))
+        if (attached >= participation.CountMin() && !participation.Require.Any(away.Contains))
             return null;
         var required = participation.Require.IsEmpty ? "" : $" and {List(participation.Require)}";
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(one => one.Suspended is not null).Select(one => one.Hospital)];
         return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
-            + $"{participation.CountLeast()}{required}."
+            + $"{participation.CountMin()}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {List(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {List(others)}" : "");
     }

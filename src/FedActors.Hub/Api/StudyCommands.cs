@@ -16,18 +16,20 @@ namespace FedActors.Hub.Api;
 internal static class StudyCommands
 {
     public static async Task<HubReply> ProposeAsync(
-        OperatorHub hub, ProposeStudy request, CancellationToken cancel)
+        OperatorHub hub, ProposeStudy request, CancellationToken cancellationToken)
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
         var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(study),
-            cancel);
-        var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
+            cancellationToken);
+        var shown = await ShowAsync(hub, new ShowStudy(name), cancellationToken);
         return (StudyDetails)shown with { New = wasNew };
     }
 
-    public static async Task<ResultState?> FindResultStateAsync(OperatorHub hub, JobTerms job, CancellationToken cancel)
+    public static async Task<ResultState?> FindResultStateAsync(
+        OperatorHub hub, JobTerms job, CancellationToken cancellationToken)
     {
-        var study = (await AskStudiesAsync(hub, cancel)).FirstOrDefault(known => known.Study.Plan.Name == job.Study);
+        var study = (await AskStudiesAsync(hub, cancellationToken))
+            .FirstOrDefault(known => known.Study.Plan.Name == job.Study);
         return study is null ? null : Describe(study).FindResultState(job.FullName);
     }
 
@@ -53,19 +55,22 @@ internal static class StudyCommands
         return signed;
     }
 
-    public static async Task<HubReply> ListAsync(OperatorHub hub, ListStudies request, CancellationToken cancel)
+    public static async Task<HubReply> ListAsync(
+        OperatorHub hub, ListStudies request, CancellationToken cancellationToken)
     {
-        var studies = await AskStudiesAsync(hub, cancel);
+        var studies = await AskStudiesAsync(hub, cancellationToken);
         return new StudyListing([.. studies.Select(Describe)]);
     }
 
-    public static async Task<HubReply> ShowAsync(OperatorHub hub, ShowStudy request, CancellationToken cancel)
+    public static async Task<HubReply> ShowAsync(
+        OperatorHub hub, ShowStudy request, CancellationToken cancellationToken)
     {
-        var studies = await AskStudiesAsync(hub, cancel);
+        var studies = await AskStudiesAsync(hub, cancellationToken);
         var view = studies.FirstOrDefault(known => known.Study.Plan.Name == request.Name) ?? throw new FaultException(
             new Fault(JobFaults.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
-        var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Job.Terms.Study == request.Name);
+        var jobs = (await hub.ViewAsync(cancellationToken))
+            .Jobs.Where(job => job.Job.Signed.Job.Terms.Study == request.Name);
         var evidence = new StudyEvidence(
             [.. view.Versions.SkipLast(1).Select(version => version.Study)], ListAnswers(view),
             [.. jobs.Select(job => job.Job.Signed.ToHeader())]);
@@ -78,9 +83,10 @@ internal static class StudyCommands
     }
 
     public static async Task<HubReply> ListDatasetsAsync(
-        OperatorHub hub, ListDatasets request, CancellationToken cancel)
+        OperatorHub hub, ListDatasets request, CancellationToken cancellationToken)
     {
-        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogWanted(), cancel);
+        var catalogue =
+            await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogRequested(), cancellationToken);
         var names = catalogue.Lists.SelectMany(list => list.Datasets).Select(dataset => dataset.Name).Distinct();
         var versions = names.Order(StringComparer.Ordinal).SelectMany(name => ListVersions(catalogue, name));
         var datasets = versions.Select(version => new DatasetListing.Dataset(
@@ -89,24 +95,28 @@ internal static class StudyCommands
     }
 
     public static async Task<HubReply> ShowDatasetAsync(
-        OperatorHub hub, ShowDataset request, CancellationToken cancel)
+        OperatorHub hub, ShowDataset request, CancellationToken cancellationToken)
     {
-        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogWanted(), cancel);
+        var catalogue =
+            await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogRequested(), cancellationToken);
         catalogue = catalogue with { Lists = [.. catalogue.Lists.Where(list => request.Includes(list.Hospital))] };
-        if (ListVersions(catalogue, request.Name) is not [var usual, .. var others])
+        if (ListVersions(catalogue, request.Name) is not [var defaults, .. var others])
             throw new FaultException(new Fault(JobFaults.DatasetUnavailable,
                 $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));
-        var dictionary = DictionaryFile.Write(usual.Columns);
-        var notes = others.Select(other => PeerText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
-            + $"missing or declared otherwise: {string.Join(", ", ListDifferences(usual, other))}.")).ToList();
+        var dictionary = DictionaryFile.Write(defaults.Columns);
+        var notes =
+            others.Select(other => UntrustedText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
+            + $"missing or declared otherwise: {string.Join(", ", ListDifferences(defaults, other))}.")).ToList();
         return new DatasetDetails(
-            request.Name, Replies.ListNames(usual.Hospitals), dictionary, usual.Columns, usual.Signature, [.. notes]);
+            request.Name, Replies.ListNames(defaults.Hospitals), dictionary, defaults.Columns, defaults.Signature,
+            [.. notes]);
     }
 
     private static async Task<ImmutableArray<SchedulerProtocol.StudyView>> AskStudiesAsync(
-        OperatorHub hub, CancellationToken cancel)
+        OperatorHub hub, CancellationToken cancellationToken)
     {
-        var studies = await hub.AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesWanted(), cancel);
+        var studies =
+            await hub.AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesRequested(), cancellationToken);
         return studies.All.RemoveAll(view => !hub.Caller.MaySee(view.Study));
     }
 

@@ -23,7 +23,7 @@ public sealed class AggregatorHost : ReceiveActor
     internal const int MessageBytes = 16 << 20;
 
     /// <summary>The time between two heartbeats.</summary>
-    internal static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>The other node counts as gone after this time without a heartbeat.</summary>
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
@@ -46,7 +46,7 @@ public sealed class AggregatorHost : ReceiveActor
         {
             if (piece.Hospital == LineName
                 && acceptor.Begin(piece, identity.Key.Public, MessageBytes) is { } end)
-                Context.ActorOf(Akka.Actor.Props.Create<Seat>(end, Sender));
+                Context.ActorOf(Akka.Actor.Props.Create<AggregatorSlot>(end, Sender));
         });
     }
 
@@ -64,28 +64,28 @@ public sealed class AggregatorHost : ReceiveActor
     /// Represents the supervisor to one attempt's aggregator. Parent: the host. Children: the
     /// session's aggregator. Runs on the default dispatcher, so that unmasking does not delay its heartbeats.
     /// </summary>
-    private sealed class Seat : ReceiveActor, IWithTimers
+    private sealed class AggregatorSlot : ReceiveActor, IWithTimers
     {
         private sealed record Tick : INoSerializationVerificationNeeded;
 
         private readonly ILoggingAdapter _log = Context.GetLogger();
-        private readonly PacedSession _line;
+        private readonly FlowControlledSession _line;
         private IActorRef _aggregator = ActorRefs.Nobody;
         private int _silent;
 
-        public Seat(SessionEndpoint end, IActorRef leader)
+        public AggregatorSlot(SessionEndpoint end, IActorRef leader)
         {
-            _line = new PacedSession(end, leader, Self);
-            Receive<SessionProtocol.Pulse>(_ => Sender.Path.Address.Equals(leader.Path.Address), pulse =>
+            _line = new FlowControlledSession(end, leader, Self);
+            Receive<SessionProtocol.Heartbeat>(_ => Sender.Path.Address.Equals(leader.Path.Address), heartbeat =>
             {
                 _silent = 0;
-                _line.Heard(pulse);
+                _line.Heard(heartbeat);
             });
             Receive<SessionProtocol.Envelope>(Take);
             Receive<AggregationProtocol.IAggregationMessage>(_line.Say);
             Receive<Tick>(_ =>
             {
-                if (++_silent * Rhythm > Timeout)
+                if (++_silent * Interval > Timeout)
                     Context.Stop(Self);
                 else
                     _line.Pulse();
@@ -104,7 +104,7 @@ public sealed class AggregatorHost : ReceiveActor
         protected override void PreStart()
         {
             _line.Pulse();
-            Timers.StartPeriodicTimer(nameof(Tick), new Tick(), Rhythm);
+            Timers.StartPeriodicTimer(nameof(Tick), new Tick(), Interval);
         }
 
         private void Take(SessionProtocol.Envelope piece)
@@ -126,7 +126,7 @@ public sealed class AggregatorHost : ReceiveActor
 
         private void Read(SessionStep.Whole whole)
         {
-            if (!PacedSession.TryRead(whole, out var message, out var reason))
+            if (!FlowControlledSession.TryRead(whole, out var message, out var reason))
             {
                 _log.Warning("A message of the hub's leader cannot be read: {Reason}", reason);
                 return;
@@ -136,7 +136,7 @@ public sealed class AggregatorHost : ReceiveActor
             if (_aggregator.IsNobody())
             {
                 _log.Info("Round {RoundId}: its vectors are added here", task.Id);
-                _aggregator = Context.ActorOf(SecureAggregator.Props(), MainActors.SecureAggregator);
+                _aggregator = Context.ActorOf(SecureAggregator.Props(), ActorNames.SecureAggregator);
             }
 
             _aggregator.Tell(task);

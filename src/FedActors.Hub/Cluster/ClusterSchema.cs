@@ -17,9 +17,9 @@ public static class ClusterSchema
     public static RecordSchema Records { get; } = new(
     [
         Message<AddVector>("add-vector/1", "Id", "Group", "Vector"),
-        Message<UnmaskWanted>("unmask-wanted/1", "Id", "Sum", "Masks"),
+        Message<UnmaskRequested>("unmask-wanted/1", "Id", "Sum", "Masks"),
         Message<Added>("added/1", "Id", "Sum"),
-        Part<Unmasking>("Invited", "Dealers", "Survivors", "Quorum", "Responses"),
+        Part<UnmaskingKeys>("Invited", "Dealers", "Survivors", "Quorum", "Responses"),
         .. ProtocolRecords.Parts,
     ]);
 }

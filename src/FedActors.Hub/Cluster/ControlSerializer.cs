@@ -32,7 +32,7 @@ internal static class ControlSerializer
     /// <summary>The only types that can be deserialized.</summary>
     public static ImmutableArray<Type> Types { get; } =
     [
-        typeof(SumWanted), typeof(SumRefused), typeof(RoundId), typeof(FaultNumber), typeof(ExitCode),
+        typeof(SumRequested), typeof(SumRefused), typeof(RoundId), typeof(FaultNumber), typeof(ExitCode),
     ];
 
     // Hyperion applies the list only if unsafe types are disallowed.

@@ -29,7 +29,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
         public Func<RemoteNode?> Aggregator { get; init; } = () => null;
 
         /// <inheritdoc cref="HubContext.KeptSumBytes"/>
-        public long KeptSumBytes { get; init; } = HubContext.UsualKeptSumBytes;
+        public long KeptSumBytes { get; init; } = HubContext.DefaultKeptSumBytes;
     }
 
     private sealed record Claimed(StateDatabase Database, long Term) : INoSerializationVerificationNeeded;
@@ -80,7 +80,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
                 Context.System.Terminate();
                 break;
             case LeaderMachine.StopFormerLeader:
-                FormerLeader.End(Context.System);
+                LeaderFencing.End(Context.System);
                 break;
             default:
                 base.CarryOut(effect);
@@ -92,7 +92,7 @@ public sealed class HubLeader(HubLeader.LeaderSettings settings)
 
     private void Claim()
     {
-        var storage = StorageTrouble.Of(Context.System);
+        var storage = StorageHealth.Of(Context.System);
         Task.Run(settings.Database.Claim).PipeTo(
             Self,
             success: own =>

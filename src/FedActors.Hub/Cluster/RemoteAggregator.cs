@@ -26,20 +26,20 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IActorRef _supervisor = Context.Parent;
-    private readonly SiteKey _key;
+    private readonly SigningKey _key;
     private readonly RemoteNode _node;
     private readonly Digest _nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
     private SessionEndpoint? _end;
-    private PacedSession? _line;
+    private FlowControlledSession? _line;
     private int _silent;
 
     /// <param name="key">The hub's key.</param>
-    public RemoteAggregator(SiteKey key, RemoteNode node)
+    public RemoteAggregator(SigningKey key, RemoteNode node)
     {
         _key = key;
         _node = node;
         Receive<SessionProtocol.Challenge>(Attach);
-        Receive<SessionProtocol.Pulse>(OnPulse);
+        Receive<SessionProtocol.Heartbeat>(OnPulse);
         Receive<SessionProtocol.Envelope>(Take);
         Receive<Tick>(_ => Beat());
         Receive<AggregationProtocol.IAggregationMessage>(Say);
@@ -49,13 +49,13 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 
     public IStash Stash { get; set; } = null!;
 
-    public static Props Props(SiteKey key, RemoteNode node) =>
+    public static Props Props(SigningKey key, RemoteNode node) =>
         Akka.Actor.Props.Create<RemoteAggregator>(key, node).WithDispatcher("fedactors.aggregation-dispatcher");
 
     protected override void PreStart()
     {
         _node.Host.Tell(new SessionProtocol.SessionHello(AggregatorHost.LineName, _nonce), Self);
-        Timers.StartPeriodicTimer(nameof(Tick), new Tick(), AggregatorHost.Rhythm);
+        Timers.StartPeriodicTimer(nameof(Tick), new Tick(), AggregatorHost.Interval);
     }
 
     private void Attach(SessionProtocol.Challenge challenge)
@@ -70,17 +70,17 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
             _node.Host.Tell(piece, Self);
     }
 
-    private void OnPulse(SessionProtocol.Pulse pulse)
+    private void OnPulse(SessionProtocol.Heartbeat heartbeat)
     {
         if (_end is null || !Sender.Path.Address.Equals(_node.Host.Path.Address))
             return;
         _silent = 0;
         if (_line is null)
         {
-            _line = new PacedSession(_end, Sender, Self);
+            _line = new FlowControlledSession(_end, Sender, Self);
             Stash.UnstashAll();
         }
-        _line.Heard(pulse);
+        _line.Heard(heartbeat);
     }
 
     private void Say(IWireMessage message)
@@ -109,7 +109,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 
     private void Read(SessionStep.Whole whole)
     {
-        if (!PacedSession.TryRead(whole, out var message, out var reason))
+        if (!FlowControlledSession.TryRead(whole, out var message, out var reason))
             Lose(reason);
         else if (message is AggregationProtocol.IAggregationMessage)
             _supervisor.Tell(message);
@@ -119,7 +119,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     {
         if (!_node.IsThere())
             Lose("The node is gone.");
-        else if (++_silent * AggregatorHost.Rhythm > AggregatorHost.Timeout)
+        else if (++_silent * AggregatorHost.Interval > AggregatorHost.Timeout)
             Lose("It does not answer.");
         else
             _line?.Pulse();
@@ -135,5 +135,5 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 /// <summary>A node that adds vectors for the leading node.</summary>
 public sealed record AggregatorNode(IActorRef Host, Func<bool> IsThere) : RemoteNode(Host, IsThere)
 {
-    public override Props CreateProxy(SiteKey hubKey) => RemoteAggregator.Props(hubKey, this);
+    public override Props CreateProxy(SigningKey hubKey) => RemoteAggregator.Props(hubKey, this);
 }

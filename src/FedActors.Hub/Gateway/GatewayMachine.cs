@@ -20,7 +20,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
     /// <summary>
     /// A hub's actor → gateway. Sends the message to a hospital. The hospital's answers go to the sender.
     /// </summary>
-    public sealed record Say(HospitalId Hospital, IWireMessage Message);
+    public sealed record SendToHospital(HospitalId Hospital, IWireMessage Message);
 
     /// <summary>Hub → gateway. This node leads the hub from now on. Before, and after <see cref="CloseGateway"/>, the
     /// gateway answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
@@ -40,7 +40,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
     public sealed record Disconnected(HospitalId Hospital, SessionProtocol.ISessionQuestion? Question);
 
     /// <summary>Hospitals' port → gateway. The answer is a <see cref="NodeStatus"/> with this node's term.</summary>
-    public sealed record StatusWanted;
+    public sealed record StatusRequested;
 
     /// <summary>Host → machine. The hub has a new members file.</summary>
     /// <param name="Left">The hospitals that are no members any more, or have another key.</param>
@@ -83,7 +83,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
     /// <summary>Removes all hospitals' nodes from the hub's cluster, except those of these senders.</summary>
     public sealed record KeepOnlyNodes(ImmutableArray<Peer> Readers) : Effect;
 
-    private sealed record Look;
+    private sealed record Tick;
 
     /// <summary>The size limit of a message from a hospital. Its keys for the largest study fit.</summary>
     public const int MessageBytes = 2 << 20;
@@ -96,13 +96,13 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
     public const int LinesPerMinute = 30;
 
     // The hub forgets the oldest messages to a hospital that stays away. Each running job has a few.
-    private const int OutboxLimit = 32 * SchedulerMachine.MostRunning;
+    private const int OutboxLimit = 32 * SchedulerMachine.MaxRunning;
 
-    private static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<HospitalId, Mailbox> _boxes = [];
     private readonly Dictionary<Peer, long> _conversations = [];
-    private readonly Dictionary<long, Asker> _askers = [];
+    private readonly Dictionary<long, Requester> _askers = [];
     private readonly Dictionary<Type, IWireMessage> _lastSaid = [];
     private readonly LogLimit _strangers = new(), _errors = new();
     private long _lastConversation;
@@ -143,13 +143,13 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
             case Disconnected ended:
                 OnDisconnected(ended);
                 break;
-            case StatusWanted:
+            case StatusRequested:
                 Effects.Send(sender, new NodeStatus(_acceptor?.Term, Cluster: null));
                 break;
-            case Look:
-                LookForSilent();
+            case Tick:
+                DetectSilent();
                 break;
-            case Say say when IsOpen:
+            case SendToHospital say when IsOpen:
                 Tell(say.Hospital, ConversationOf(sender), say.Message);
                 break;
             case AllowFiles allowed:
@@ -173,7 +173,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
             case SessionProtocol.Posted posted:
                 Take(posted, sender);
                 break;
-            case SessionProtocol.MailWanted wanted:
+            case SessionProtocol.MailRequested wanted:
                 HandOut(wanted, sender);
                 break;
         }
@@ -185,7 +185,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
         _hospitals = open.Hospitals;
         _acceptor = new SessionAcceptor(identity.Key, open.Nonce, open.Term);
         Effects.Add(new OpenFiles(open.Hospitals));
-        Effects.Repeat(new Look(), Rhythm);
+        Effects.Repeat(new Tick(), Interval);
     }
 
     private void OnClose(Peer sender)
@@ -195,7 +195,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
         Forget();
         _hospitals = null;
         _acceptor = null;
-        Effects.CancelTimer(new Look());
+        Effects.CancelTimer(new Tick());
         Effects.Send(sender, new GatewayClosed());
     }
 
@@ -209,7 +209,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
         }
         // A hello has no signature. Its version counts only until the hospital has a session.
         if (BoxOf(hello.Hospital).End is null)
-            Hospitals.HearVersion(hello.Hospital, hello.Version);
+            Hospitals.RecordVersion(hello.Hospital, hello.Version);
         if (ProtocolVersion.Check($"{hello.Hospital}", hello.Protocol) is { } mismatch)
         {
             var box = BoxOf(hello.Hospital);
@@ -248,11 +248,11 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
             switch (box.End.Open(piece))
             {
                 case SessionStep.Whole whole:
-                    Hear(posted.Hospital, box);
+                    Receive(posted.Hospital, box);
                     Read(posted.Hospital, whole);
                     break;
                 case SessionStep.Known:
-                    Hear(posted.Hospital, box);
+                    Receive(posted.Hospital, box);
                     break;
                 case SessionStep.SessionRefused refused:
                     LogRefusal(posted.Hospital, refused.Reason);
@@ -265,10 +265,10 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
                     return;
             }
         }
-        Effects.Send(sender, new SessionProtocol.Heard(box.End?.Heard ?? 0));
+        Effects.Send(sender, new SessionProtocol.Acknowledged(box.End?.Heard ?? 0));
     }
 
-    private bool TryAttach(Mailbox box, SessionProtocol.Envelope piece, SitePublicKey key)
+    private bool TryAttach(Mailbox box, SessionProtocol.Envelope piece, SigningPublicKey key)
     {
         if (_acceptor!.Begin(piece, key, MessageBytes) is not { } end)
             return false;
@@ -279,7 +279,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
         box.IsAway = false;
         box.LostAt = null;
         box.VersionLogged = null;
-        Hospitals.Hear(piece.Hospital);
+        Hospitals.Receive(piece.Hospital);
         Log(box.Lines, Severity.Info, "{Hospital} is attached", piece.Hospital);
         return true;
     }
@@ -290,21 +290,21 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
             LogRefusal(hospital, $"It cannot be read: {reason}");
         else if (message is not IFromHospital from || from.Hospital != hospital)
             LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
-        else if (_askers.TryGetValue(whole.Conversation, out var asker) && asker.Asked.Contains(hospital))
-            Deliver(hospital, whole.Conversation, message, asker);
+        else if (_askers.TryGetValue(whole.Conversation, out var requester) && requester.Asked.Contains(hospital))
+            Deliver(hospital, whole.Conversation, message, requester);
     }
 
     // A message with a large payload waits for its file.
-    private void Deliver(HospitalId hospital, long conversation, IWireMessage message, Asker asker)
+    private void Deliver(HospitalId hospital, long conversation, IWireMessage message, Requester requester)
     {
         if (message is not ICarriesPayload carrier)
-            Effects.Send(asker.Actor, message);
+            Effects.Send(requester.Actor, message);
         else if (carrier.GetPayload() is { IsInMemory: true, IsLarge: false } small)
-            Effects.Send(asker.Actor, carrier.With(Payload.Of(small.Bytes)));
+            Effects.Send(requester.Actor, carrier.With(Payload.Of(small.Bytes)));
         else
-            Effects.Add(new AwaitFile(hospital, conversation, carrier, asker.Actor)
+            Effects.Add(new AwaitFile(hospital, conversation, carrier, requester.Actor)
             {
-                IsDirect = carrier.Id == asker.DirectAttempt,
+                IsDirect = carrier.Id == requester.DirectAttempt,
             });
     }
 
@@ -312,7 +312,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
     {
         var (hospital, conversation, message, _) = awaited.File;
         if (awaited.IsAllowed)
-            Tell(hospital, conversation, new SessionProtocol.FileWanted(message.GetPayload().File!.Value));
+            Tell(hospital, conversation, new SessionProtocol.FileRequested(message.GetPayload().File!.Value));
         else
             LogRefusal(hospital, "The job allows no such file.");
     }
@@ -330,20 +330,20 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     private void LogFailure(object handled, Exception cause) =>
         Log(_errors, Severity.Error, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
-            OwnFaults.Unexpected.Code(), handled.GetType().Name,
+            InternalFaults.Unexpected.Code(), handled.GetType().Name,
             $"{(handled as SessionProtocol.ISessionQuestion)?.Hospital}", UnexpectedError.Locate(cause));
 
     // A flood must not fill the disk. The reason can quote the message.
     private void LogRefusal(HospitalId hospital, string reason)
     {
         var box = BoxOf(hospital);
-        if (Now - box.RefusalLogged < Rhythm)
+        if (Now - box.RefusalLogged < Interval)
             return;
         box.RefusalLogged = Now;
-        Effects.Warn("A message in the name of {Hospital} is refused: {Reason}", hospital, PeerText.Safe(reason));
+        Effects.Warn("A message in the name of {Hospital} is refused: {Reason}", hospital, UntrustedText.Safe(reason));
     }
 
-    private void HandOut(SessionProtocol.MailWanted wanted, Peer sender)
+    private void HandOut(SessionProtocol.MailRequested wanted, Peer sender)
     {
         if (identity.Roster.KeyOf(wanted.Hospital) is not { } key)
             return;
@@ -358,8 +358,8 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
             LogRefusal(wanted.Hospital, "Its signature is wrong.");
             return;
         }
-        Hear(wanted.Hospital, box);
-        Hospitals.HearVersion(wanted.Hospital, wanted.Version);
+        Receive(wanted.Hospital, box);
+        Hospitals.RecordVersion(wanted.Hospital, wanted.Version);
         box.Outbox.Heard(wanted.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
         Reply(box, new SessionProtocol.Mail([]));
@@ -418,9 +418,9 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
         return message.With(payload.WithoutBytes());
     }
 
-    private void Hear(HospitalId hospital, Mailbox box)
+    private void Receive(HospitalId hospital, Mailbox box)
     {
-        Hospitals.Hear(hospital);
+        Hospitals.Receive(hospital);
         if (box.IsAway)
             Log(box.Lines, Severity.Info, "{Hospital} is back", hospital);
         box.IsAway = false;
@@ -438,7 +438,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
             box.LostAt ??= Now;
     }
 
-    private void LookForSilent()
+    private void DetectSilent()
     {
         foreach (var (hospital, box) in _boxes)
         {
@@ -446,7 +446,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
                 SendMail(box, []);
             if (box.End is null || box.IsAway)
                 continue;
-            var isCut = box.LostAt is { } lost && Now - lost >= Rhythm;
+            var isCut = box.LostAt is { } lost && Now - lost >= Interval;
             if (!isCut && Now - Hospitals.LastHeard(hospital) <= Hospitals.Timeout)
                 continue;
             box.IsAway = true;
@@ -488,7 +488,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
         if (_conversations.TryGetValue(asker, out var known))
             return known;
         Effects.Add(new Watch(asker));
-        _askers[++_lastConversation] = new Asker(asker, []);
+        _askers[++_lastConversation] = new Requester(asker, []);
         return _conversations[asker] = _lastConversation;
     }
 
@@ -518,13 +518,13 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
     }
 
     /// <param name="Asked">The hospitals that may answer.</param>
-    private sealed record Asker(Peer Actor, HashSet<HospitalId> Asked)
+    private sealed record Requester(Peer Actor, HashSet<HospitalId> Asked)
     {
         /// <summary>The direct attempt that the actor has offered; null if there is none.</summary>
         public RoundId? DirectAttempt { get; set; }
     }
 
-    private sealed record Poll(Peer Reader, SessionProtocol.MailWanted Question, DateTimeOffset Until);
+    private sealed record Poll(Peer Reader, SessionProtocol.MailRequested Question, DateTimeOffset Until);
 
     /// <summary>The messages to one hospital, and its open question.</summary>
     private sealed class Mailbox
@@ -533,7 +533,7 @@ public sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
         public SessionEndpoint? End => Outbox.End;
 
-        public SessionLosses Losses { get; } = new();
+        public SessionLossCounter Losses { get; } = new();
 
         /// <summary>Null if the hospital does not wait for messages at the moment.</summary>
         public Poll? Poll { get; set; }

@@ -33,7 +33,7 @@ public sealed class HospitalFiles(string folder)
     }
 
     /// <summary>Lets the job's hospitals upload files of at most this length.</summary>
-    public void Allow(string job, long mostBytes) => OpenJob(job).MostBytes = Math.Min(mostBytes, Array.MaxLength);
+    public void Allow(string job, long maxBytes) => OpenJob(job).MaxBytes = Math.Min(maxBytes, Array.MaxLength);
 
     /// <summary>Ends the transfers of a job that has ended or pauses.</summary>
     public void CloseJob(string job)
@@ -96,7 +96,7 @@ public sealed class HospitalFiles(string folder)
         HospitalId hospital, ICarriesPayload message, Action<ICarriesPayload> deliver, long? direct = null)
     {
         var payload = message.GetPayload();
-        if (!_jobs.TryGetValue(message.Id.Job, out var job) || !payload.IsLarge || payload.Length > job.MostBytes
+        if (!_jobs.TryGetValue(message.Id.Job, out var job) || !payload.IsLarge || payload.Length > job.MaxBytes
             || payload.File is null || !HasPieces(message, areNeeded: direct is not null))
             return false;
         // The hospital has what it was sent, and the next sum needs the memory.
@@ -122,11 +122,11 @@ public sealed class HospitalFiles(string folder)
     /// <exception cref="IOException">The connection or the disk failed. The hospital can continue from the first
     /// missing byte.</exception>
     public async Task<long?> TakeAsync(
-        HospitalId hospital, Digest name, long from, Stream body, CancellationToken stop)
+        HospitalId hospital, Digest name, long from, Stream body, CancellationToken cancellationToken)
     {
         var file = _jobs.Values.Select(job => job.Uploads.GetValueOrDefault(hospital))
             .FirstOrDefault(file => file?.Name == name);
-        return file is null ? -1 : await file.TakeAsync(from, body, stop);
+        return file is null ? -1 : await file.TakeAsync(from, body, cancellationToken);
     }
 
     private static bool HasPieces(ICarriesPayload message, bool areNeeded)
@@ -161,9 +161,9 @@ public sealed class HospitalFiles(string folder)
 
         public ConcurrentDictionary<HospitalId, IncomingFile> Uploads { get; } = new();
 
-        public DirectSums Sums { get; } = new();
+        public DirectSumBuffers Sums { get; } = new();
 
-        public long MostBytes { get; set; }
+        public long MaxBytes { get; set; }
 
         public long BytesMoved => Interlocked.Read(ref _bytesMoved);
 

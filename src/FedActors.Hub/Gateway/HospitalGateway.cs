@@ -18,7 +18,7 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
 
     protected override void OnReceive(object message)
     {
-        if (message is MembersWatch.Changed changed)
+        if (message is MembersFileWatcher.Changed changed)
             message = new GatewayMachine.MembersLeft(changed.Left);
         base.OnReceive(message);
     }
@@ -57,7 +57,7 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
                 files.Forget(close.Hospital);
                 break;
             case AllowFiles allowed:
-                files.Allow(allowed.Job, allowed.MostBytes);
+                files.Allow(allowed.Job, allowed.MaxBytes);
                 break;
             case GatewayMachine.OfferFile offer:
                 files.Offer(offer.Hospital, offer.Message);

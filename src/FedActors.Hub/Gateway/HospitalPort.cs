@@ -47,16 +47,16 @@ public sealed class HospitalPort : IAsyncDisposable
 {
     /// <summary>The most connections that have not shown a valid certificate yet. A thousand hospitals behind one proxy
     /// can connect at the same moment.</summary>
-    public const int MostUnproven = 1024;
+    public const int MaxUnproven = 1024;
 
     /// <summary>The most connections of one hospital. It needs four: for messages and files, in both directions. Each
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
-    public const int MostOfOneHospital = 16;
+    public const int MaxOfOneHospital = 16;
 
     // Only a person may use HTTP/2. Her command watches a job, and fetches its letters on the same connection.
-    private const int MostRequestsOfOneConnection = 8;
+    private const int MaxRequestsOfOneConnection = 8;
 
-    private const int LongestMessage = 1 << 17;
+    private const int MaxMessageLength = 1 << 17;
     private const int PieceBytes = 1 << 18;
     private const int BufferBytes = 1 << 20;
 
@@ -65,18 +65,18 @@ public sealed class HospitalPort : IAsyncDisposable
     // Longer than any question may wait for its answer.
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
 
-    private readonly ConnectionLimit<IPAddress> _unproven = new(MostUnproven, MostUnproven);
-    private readonly ConnectionLimit<SitePublicKey> _proven = new(MostOfOneHospital, int.MaxValue);
+    private readonly ConnectionLimit<IPAddress> _unproven = new(MaxUnproven, MaxUnproven);
+    private readonly ConnectionLimit<SigningPublicKey> _proven = new(MaxOfOneHospital, int.MaxValue);
     private readonly WebApplication _web;
     private readonly MemberIdentity _identity;
     private readonly WaitingRequests? _requests;
-    private readonly ClusterPlan? _cluster;
+    private readonly HubClusterOptions? _cluster;
     private readonly OperatorHub? _hub;
-    private readonly Admission _admission;
+    private readonly PeerAuthorization _admission;
     private readonly IActorRef _gateway;
     private readonly HospitalFiles _files;
     private readonly ILoggingAdapter _log;
-    private readonly OwnCertificate _own;
+    private readonly LocalCertificate _own;
     private readonly SslProtocols _tls;
     private long _refusalLogged;
 
@@ -86,24 +86,24 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         _tls = tls;
         _identity = identity;
-        _own = new OwnCertificate(identity);
+        _own = new LocalCertificate(identity);
         _gateway = gateway;
         _files = files;
         _log = log;
         _requests = services?.Requests;
         _cluster = services?.Cluster;
         _hub = services?.Hub;
-        _admission = new Admission(identity, _ => true, clock);
+        _admission = new PeerAuthorization(identity, _ => true, clock);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxRequestBodySize = LongestMessage;
+            kestrel.Limits.MaxRequestBodySize = MaxMessageLength;
             // Reading, encrypting and sending a file then overlap.
             kestrel.Limits.MaxResponseBufferSize = BufferBytes;
             kestrel.Limits.RequestHeadersTimeout = Timeout;
             kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(2);
-            kestrel.Limits.Http2.MaxStreamsPerConnection = MostRequestsOfOneConnection;
+            kestrel.Limits.Http2.MaxStreamsPerConnection = MaxRequestsOfOneConnection;
             kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(1000, 2 * Timeout);
             // Each piece of a file has its own time limit. See SendFileAsync.
             kestrel.Limits.MinResponseDataRate = null;
@@ -115,7 +115,7 @@ public sealed class HospitalPort : IAsyncDisposable
             sockets.CreateBoundListenSocket = Bind;
         });
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>, LargeBlocks>();
-        builder.Services.AddSingleton<IHostLifetime, WithoutSignals>();
+        builder.Services.AddSingleton<IHostLifetime, NoSignalsLifetime>();
         services?.AddServices(builder.Services);
         _web = builder.Build();
         if (services is not null)
@@ -197,7 +197,7 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
         using var place = _unproven.Enter(address, () =>
-            Abort(connection, $"more than {MostUnproven} connections have not shown a certificate yet"));
+            Abort(connection, $"more than {MaxUnproven} connections have not shown a certificate yet"));
         connection.Items[_unproven] = place;
         await next(connection);
     }
@@ -213,7 +213,7 @@ public sealed class HospitalPort : IAsyncDisposable
             return;
         }
         using var place = _proven.Enter(peer.Key, () =>
-            Abort(connection, $"{peer.Name} has more than {MostOfOneHospital} connections"));
+            Abort(connection, $"{peer.Name} has more than {MaxOfOneHospital} connections"));
         connection.Items[typeof(Peer)] = peer;
         if (FindRole(peer) == Role.Hospital)
         {
@@ -279,7 +279,7 @@ public sealed class HospitalPort : IAsyncDisposable
         var now = Environment.TickCount64;
         var last = Interlocked.Read(ref _refusalLogged);
         if (now - last >= 1000 && Interlocked.CompareExchange(ref _refusalLogged, now, last) == last)
-            _log.Warning("A connection from {Address} is refused: {Reason}", address, PeerText.Safe(reason));
+            _log.Warning("A connection from {Address} is refused: {Reason}", address, UntrustedText.Safe(reason));
     }
 
     private static Peer FindPeer(HttpContext context) =>
@@ -346,7 +346,7 @@ public sealed class HospitalPort : IAsyncDisposable
         catch (Exception e)
         {
             _log.Error("{Number}: an unexpected error ended a {Method} request of {Member}: {Place}",
-                OwnFaults.Unexpected.Code(), context.Request.Method, peer.Name, UnexpectedError.Locate(e));
+                InternalFaults.Unexpected.Code(), context.Request.Method, peer.Name, UnexpectedError.Locate(e));
             if (context.Response.HasStarted)
                 context.Abort();
             else
@@ -362,7 +362,7 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private async Task<int> SendStatusAsync(HttpContext context, Peer peer)
     {
-        var status = await _gateway.Ask<NodeStatus>(new GatewayMachine.StatusWanted(), context.RequestAborted);
+        var status = await _gateway.Ask<NodeStatus>(new GatewayMachine.StatusRequested(), context.RequestAborted);
         if (_cluster?.Hospitals.Contains(peer.Hospital) == true)
             status = status with { Cluster = $"{_cluster.Self}" };
         await context.Response.WriteAsJsonAsync(status, JsonSerializerOptions.Web, context.RequestAborted);
@@ -524,7 +524,7 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    private sealed record Peer(string Name, SitePublicKey Key, X509Certificate2 Certificate)
+    private sealed record Peer(string Name, SigningPublicKey Key, X509Certificate2 Certificate)
     {
         public HospitalId Hospital { get; } = new(Name);
     }

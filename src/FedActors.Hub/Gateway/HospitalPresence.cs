@@ -58,10 +58,10 @@ public class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSpan
             Version = VersionOf(hospital),
         };
 
-    internal void Hear(HospitalId hospital) => _heard[hospital] = (clock.GetUtcNow(), false);
+    internal void Receive(HospitalId hospital) => _heard[hospital] = (clock.GetUtcNow(), false);
 
     // The text comes from another node and is shown to operators.
-    internal void HearVersion(HospitalId hospital, string version) =>
+    internal void RecordVersion(HospitalId hospital, string version) =>
         _versions[hospital] =
             version.Length <= 40 && version.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') ? version : "?";
 

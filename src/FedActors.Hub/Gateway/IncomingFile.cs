@@ -46,9 +46,9 @@ internal sealed class IncomingFile(
 
     /// <summary>Runs a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
     /// <inheritdoc cref="HospitalFiles.TakeAsync" path="/returns"/>
-    public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken stop)
+    public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken cancellationToken)
     {
-        using var transfer = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var transfer = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         if (Begin(offset, transfer) is { } other)
             return other;
         try
@@ -130,7 +130,7 @@ internal sealed class IncomingFile(
 
     private void WriteSpool(ReadOnlySpan<byte> piece)
     {
-        _spool ??= NamelessFile.Create(folder);
+        _spool ??= AnonymousTempFile.Create(folder);
         _spool.Position = _received;
         _spool.Write(piece);
         if (_pieces.Length > 0)
@@ -169,7 +169,7 @@ internal sealed class IncomingFile(
     private Payload ReadSpool()
     {
         using var spool = _spool!;
-        var bytes = LargeGarbage.Allocate((int)_length);
+        var bytes = LargeObjectCollector.Allocate((int)_length);
         spool.Position = 0;
         spool.ReadExactly(bytes);
         return new Payload.Plain(_length, ByteString.Own(bytes), Name);

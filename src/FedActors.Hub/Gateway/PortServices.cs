@@ -15,7 +15,7 @@ public sealed record PortServices(
     WaitingRequests Requests, Action<IServiceCollection> AddServices, Action<IApplicationBuilder> AnswerPeople)
 {
     /// <summary>The node's cluster; null if it has none.</summary>
-    public ClusterPlan? Cluster { get; init; }
+    public HubClusterOptions? Cluster { get; init; }
 
     /// <summary>Has the files of jobs; null if the port offers none.</summary>
     public OperatorHub? Hub { get; init; }

@@ -26,12 +26,12 @@ public sealed class RemoteHospitals(Func<ImmutableArray<HospitalId>> members, Ti
     {
         if (IsGone(hospital))
             return false;
-        _gateway.Tell(new GatewayMachine.Say(hospital, message), sender);
+        _gateway.Tell(new GatewayMachine.SendToHospital(hospital, message), sender);
         return true;
     }
 
     public long CountBytesMoved(string job) => Files?.CountBytesMoved(job) ?? 0;
 
     // The gateway closes a job's files in the order of the job's messages. So it must open them in that order too.
-    public void AllowFiles(string job, long mostBytes) => _gateway.Tell(new AllowFiles(job, mostBytes));
+    public void AllowFiles(string job, long maxBytes) => _gateway.Tell(new AllowFiles(job, maxBytes));
 }

@@ -9,7 +9,7 @@ namespace FedActors.Hub.Gateway;
 /// <param name="key">Signs this node's messages.</param>
 /// <param name="nonce">A random value that is new at each start.</param>
 /// <param name="term">The leader's term; 0 if there is none.</param>
-internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long term)
+internal sealed class SessionAcceptor(SigningKey key, Digest nonce, long term)
 {
     /// <summary>After so many sessions, a caller gets a new challenge. No old session fits the new challenge, so the
     /// caller's used nonces can be forgotten.</summary>
@@ -33,7 +33,7 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long term)
     /// </summary>
     /// <param name="peer">The caller's key.</param>
     /// <param name="cap">The size limit in bytes for a message from the caller.</param>
-    public SessionEndpoint? Begin(SessionProtocol.Envelope piece, SitePublicKey peer, int cap)
+    public SessionEndpoint? Begin(SessionProtocol.Envelope piece, SigningPublicKey peer, int cap)
     {
         if (piece.Manifest != AttachManifest || piece.Parts != 1)
             return null;

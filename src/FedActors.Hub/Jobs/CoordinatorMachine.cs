@@ -15,30 +15,32 @@ namespace FedActors.Hub.Jobs;
 /// <summary>
 /// The state machine that orchestrates one federated job at the hub, in three steps.
 /// <list type="number">
-/// <item>Key agreement: the hospitals agree on a generation of keys (<see cref="GenerationOpening"/>).</item>
+/// <item>Key agreement: the hospitals agree on a generation of keys (<see cref="KeyAgreementRelay"/>).</item>
 /// <item>Rounds: it selects the participants, starts a supervisor for the secure aggregation, and commits the encrypted
 /// sum. After a failed attempt, the round is tried again.</item>
 /// <item>Result: once the hospitals report that the job is done, they sign and release its result
-/// (<see cref="Conclusion"/>).</item>
+/// (<see cref="ResultAgreement"/>).</item>
 /// </list>
 /// The coordinator knows neither the analysis nor the model. Its journal holds each round's invitation
-/// (<see cref="Offer"/>), the encrypted sums and the failed attempts. Messages: <see cref="JobProtocol"/>.
+/// (<see cref="RoundOffer"/>), the encrypted sums and the failed attempts. Messages: <see cref="JobProtocol"/>.
 /// </summary>
 public sealed class CoordinatorMachine : StateMachine
 {
     /// <summary>Starts the supervisor of one attempt.</summary>
     /// <param name="IsMeasured">Whether the node's metrics show its phases.</param>
-    public sealed record StartSupervisor(Peer.Child Child, Offer Offer, bool IsMeasured) : Effect.StartChild(Child);
+    public sealed record StartSupervisor(Peer.Child Child, RoundOffer Offer, bool IsMeasured)
+        : Effect.StartChild(Child);
 
     // A file holds a vector or a model. A vector can have 64 bits for each weight, and an optimiser has its state.
     private const long FileBytesForTables = 256 << 20;
     private const int FileBytesPerModelByte = 8;
-    private const int MostSigningGenerations = 2;
+    private const int MaxSigningGenerations = 2;
 
     private readonly HubContext _hub;
     private readonly JobArchive _archive;
     private readonly PendingRequests _statusRequests;                           // they wait for the supervisor
-    private readonly List<Letter> _unsavedReports = [];                         // they wait for the next write
+    // they wait for the next write
+    private readonly List<EncryptedProgress> _unsavedReports = [];
     private readonly HashSet<HospitalId> _haveExplained = [];
     private FederationState _state = FederationState.Empty;
     private ImmutableDictionary<HospitalId, Dropout> _refusals = [];            // the newest of each hospital
@@ -47,9 +49,9 @@ public sealed class CoordinatorMachine : StateMachine
     private RunningJob? _job;
 
     // The three steps. At most one is under way, and none while the blob store writes.
-    private GenerationOpening? _opening;
+    private KeyAgreementRelay? _opening;
     private Peer.Child? _supervisor;
-    private Conclusion? _conclusion;
+    private ResultAgreement? _agreement;
 
     private long _supervisorCount;
     private bool _hospitalsHoldJob;                                             // they keep memory for it
@@ -79,25 +81,25 @@ public sealed class CoordinatorMachine : StateMachine
             case JobProtocol.Dismiss dismiss:
                 Dismiss(dismiss);
                 break;
-            case JobProtocol.RecordsWanted:
+            case JobProtocol.RecordsRequested:
                 Effects.Send(sender, DescribeRecords());
                 break;
-            case RoundStatusWanted when _supervisor is not null:
+            case RoundStatusRequested when _supervisor is not null:
                 _statusRequests.Add(sender);
                 Effects.Send(_supervisor, input);
                 break;
             case RoundStatus when sender == _supervisor:
                 _statusRequests.Reply(input);
                 break;
-            case RoundStatusWanted:
-                var status = _opening?.Describe(_state.Roster) ?? _conclusion?.Describe();
+            case RoundStatusRequested:
+                var status = _opening?.Describe(_state.Roster) ?? _agreement?.Describe();
                 Effects.Send(sender, (object?)status ?? new JobProtocol.NoRound());
                 break;
             case Signal.WriteFailed failed:
                 Fail(FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}");
                 break;
             case Signal.Crashed crashed:
-                Fail(OwnFaults.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
+                Fail(InternalFaults.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
                 break;
             default:
                 if (_job is not null)
@@ -127,12 +129,12 @@ public sealed class CoordinatorMachine : StateMachine
                 job.WantsKeys = true;
                 break;
             case RoundProtocol.Reported reported:
-                KeepReport(reported.Letter);
+                KeepReport(reported.Progress);
                 break;
-            case RoundProtocol.SumsWanted wanted:
+            case RoundProtocol.SumsRequested wanted:
                 _archive.Serve(wanted, _state);
                 break;
-            case RoundProtocol.StartWanted wanted when _state.Generation is { } generation:
+            case RoundProtocol.StartRequested wanted when _state.Generation is { } generation:
                 _archive.Serve(wanted, job.Start, generation, _hub.Hospitals);
                 break;
             case RoundProtocol.ModelSent sent when _state.Generation is { } generation:
@@ -155,10 +157,10 @@ public sealed class CoordinatorMachine : StateMachine
             opening.Receive(input, Now);
             AdvanceKeyAgreement(job, opening);
         }
-        else if (_conclusion is { } conclusion)
+        else if (_agreement is { } agreement)
         {
-            conclusion.Receive(input, Now);
-            AdvanceConclusion(job, conclusion);
+            agreement.Receive(input, Now);
+            AdvanceConclusion(job, agreement);
         }
         else if (input is IRoundAnswer answer)
             OnProbeAnswered(job, answer);
@@ -183,7 +185,7 @@ public sealed class CoordinatorMachine : StateMachine
     private JobProtocol.JobRecords DescribeRecords() =>
         new([.. _state.Rounds.Select(round => round.Record)], [.. _state.Failures])
         {
-            Letters = [.. _state.Letters, .. _unsavedReports],
+            Progress = [.. _state.Progress, .. _unsavedReports],
             Result = _state.Result?.Result,
         };
 
@@ -263,12 +265,12 @@ public sealed class CoordinatorMachine : StateMachine
     private void BeginKeyAgreement(RunningJob job)
     {
         job.WantsKeys = false;
-        _opening = new GenerationOpening(_state.Next, job, _hub, Effects);
+        _opening = new KeyAgreementRelay(_state.Next, job, _hub, Effects);
         _opening.Begin(job.ListCandidates(_state, _refusals), Now);
         AdvanceKeyAgreement(job, _opening);
     }
 
-    private void AdvanceKeyAgreement(RunningJob job, GenerationOpening opening)
+    private void AdvanceKeyAgreement(RunningJob job, KeyAgreementRelay opening)
     {
         if (!opening.IsOver)
             return;
@@ -280,7 +282,7 @@ public sealed class CoordinatorMachine : StateMachine
         {
             var quorum = job.Signed.Quorum;
             var dropped = _state.Roster.Select(one => ExplainAbsence(job, one)).Where(drop => drop.Detail.Length > 0);
-            OnAttemptFailed(job, Shortage.Explain(_state.Next, [], quorum, _state.Roster.Length, [.. dropped]));
+            OnAttemptFailed(job, QuorumCheck.Explain(_state.Next, [], quorum, _state.Roster.Length, [.. dropped]));
             return;
         }
 
@@ -317,10 +319,10 @@ public sealed class CoordinatorMachine : StateMachine
     {
         var offer = job.CreateOffer(_state, participants, _refusals);
         var quorum = job.Signed.ChooseQuorum(participants);
-        if (!Shortage.AreEnough(offer.Invited, quorum, participants.Length))
+        if (!QuorumCheck.AreEnough(offer.Invited, quorum, participants.Length))
         {
             var absent = ListAbsent(job, offer);
-            OnAttemptFailed(job, Shortage.Explain(offer.Id, offer.Invited, quorum, participants.Length, absent));
+            OnAttemptFailed(job, QuorumCheck.Explain(offer.Id, offer.Invited, quorum, participants.Length, absent));
             return;
         }
 
@@ -328,10 +330,10 @@ public sealed class CoordinatorMachine : StateMachine
         Supervise(job, offer);
         var candidates = job.ListCandidates(_state, _refusals);
         foreach (var outsider in job.ChooseProbed(candidates, _state.Generation!, Now))
-            Effects.Tell(outsider, GenerationOpening.CreateQuestion(offer.Id, Now.UtcTicks, job, outsider));
+            Effects.Tell(outsider, KeyAgreementRelay.CreateQuestion(offer.Id, Now.UtcTicks, job, outsider));
     }
 
-    private void Supervise(RunningJob job, Offer offer)
+    private void Supervise(RunningJob job, RoundOffer offer)
     {
         var previous = _state.Rounds.IsEmpty ? null : _state.Rounds[^1];
         var offered = new RoundProtocol.Offered(offer, job.TakeStage())
@@ -342,7 +344,7 @@ public sealed class CoordinatorMachine : StateMachine
         };
         _supervisorCount++;
         _supervisor = new Peer.Child(
-            $"{MainActors.RoundSupervisor}-{offer.Id.Round}-{offer.Id.Attempt}-{_supervisorCount}");
+            $"{ActorNames.RoundSupervisor}-{offer.Id.Round}-{offer.Id.Attempt}-{_supervisorCount}");
         Effects.Add(new StartSupervisor(_supervisor, offer, IsMeasured: job.HasReviewer == false));
         Effects.Send(_supervisor, new SupervisionProtocol.BeginRound(offered, job.Signed, ListAbsent(job, offer))
         {
@@ -351,7 +353,7 @@ public sealed class CoordinatorMachine : StateMachine
         });
     }
 
-    private ImmutableArray<Dropout> ListAbsent(RunningJob job, Offer offer)
+    private ImmutableArray<Dropout> ListAbsent(RunningJob job, RoundOffer offer)
     {
         if (offer.Invited.Length == offer.Participants.Length)
             return [];
@@ -375,7 +377,7 @@ public sealed class CoordinatorMachine : StateMachine
             return;
         if (HospitalSet.Holds(generation.Members, answer.Hospital))
             return;
-        if (answer is KeyProtocol.HelloSent)
+        if (answer is KeyProtocol.AnnouncementSent)
             job.WantsKeys = true;
         else if (answer is RoundProtocol.Declined declined)
             NoteOutside(job, Dropout.Of(declined, RoundPhase.Keys));
@@ -470,9 +472,9 @@ public sealed class CoordinatorMachine : StateMachine
 
     // The hub takes each round's progress report once, from the first invited hospital. A report for round 0 explains
     // a refusal, and the hub takes one from each hospital.
-    private void KeepReport(Letter report)
+    private void KeepReport(EncryptedProgress report)
     {
-        if (report.CountBytes() > Letter.MostBytes)
+        if (report.CountBytes() > EncryptedProgress.MaxBytes)
             return;
         var isNewRound = report.Round > LastReportedRound && report.Round <= _state.Rounds.Count;
         if (isNewRound && report.Hospital == _state.Open?.Offer.Invited[0])
@@ -484,7 +486,7 @@ public sealed class CoordinatorMachine : StateMachine
     private void SaveReports()
     {
         if (_unsavedReports.Count > 0)
-            Record(new FederationEvent.LettersKept(Now, [.. _unsavedReports]));
+            Record(new FederationEvent.ProgressStored(Now, [.. _unsavedReports]));
         _unsavedReports.Clear();
     }
 
@@ -501,7 +503,8 @@ public sealed class CoordinatorMachine : StateMachine
         SaveReports();
         Record(new FederationEvent.AttemptFailed(Now, failed.Id, failed.Number, failed.Reason, failed.Dropped));
         RememberRefusals(failed.Dropped);
-        var fatal = JobEnd.After(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
+        var fatal =
+            JobFailurePolicy.After(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
         if (job.Start.WantsNewestModel)
             fatal ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
 
@@ -528,30 +531,30 @@ public sealed class CoordinatorMachine : StateMachine
     {
         var signers = _state.Rounds.SelectMany(round => round.Record.Included).Distinct().Order();
         var participants = _state.Rounds[^1].Sum.Offer.Participants;
-        var threshold = job.Signed.Quorum.ChooseThresholds(participants.Length).Convincing;
-        _conclusion = new Conclusion(
+        var threshold = job.Signed.Quorum.ChooseThresholds(participants.Length).SignatureThreshold;
+        _agreement = new ResultAgreement(
             _state.Next, _state.Generation!, [.. signers], threshold, job.Terms.PhaseDeadline, _hub, Effects);
-        _conclusion.Begin(Now);
-        AdvanceConclusion(job, _conclusion);
+        _agreement.Begin(Now);
+        AdvanceConclusion(job, _agreement);
     }
 
-    private void AdvanceConclusion(RunningJob job, Conclusion conclusion)
+    private void AdvanceConclusion(RunningJob job, ResultAgreement agreement)
     {
-        var needsNewKeys = conclusion.WantsKeys && job.SigningGenerations < MostSigningGenerations;
-        var isOver = conclusion.Released is not null || conclusion.Failure is not null;
+        var needsNewKeys = agreement.WantsKeys && job.SigningGenerations < MaxSigningGenerations;
+        var isOver = agreement.Released is not null || agreement.Failure is not null;
         if (!needsNewKeys && !isOver)
             return;
-        conclusion.Cancel();
-        _conclusion = null;
+        agreement.Cancel();
+        _agreement = null;
         if (needsNewKeys)
         {
             job.SigningGenerations++;
             BeginKeyAgreement(job);
         }
-        else if (conclusion.Released is { } released)
+        else if (agreement.Released is { } released)
             _archive.KeepResult(released, _state, kept => KeepResult(job, kept));
         else
-            OnAttemptFailed(job, conclusion.Failure!);
+            OnAttemptFailed(job, agreement.Failure!);
     }
 
     // Without differential privacy, the hospitals go no further after a result.
@@ -577,7 +580,7 @@ public sealed class CoordinatorMachine : StateMachine
         job.AbortReason = reason;
         if (_supervisor is not null)
             Effects.Send(_supervisor, new SupervisionProtocol.AbortRound(_state.Next, reason));
-        else if (_opening is not null || _conclusion is not null)
+        else if (_opening is not null || _agreement is not null)
             Fail(HubFaults.JobAborted, reason);
     }
 
@@ -589,7 +592,7 @@ public sealed class CoordinatorMachine : StateMachine
         _archive.Clear();
     }
 
-    private void Fail(FaultNumber number, string reason) => Fail(new Fault(number, reason, "", JobEnd.Again));
+    private void Fail(FaultNumber number, string reason) => Fail(new Fault(number, reason, "", JobFailurePolicy.Again));
 
     private void Fail(Fault fault)
     {
@@ -619,11 +622,11 @@ public sealed class CoordinatorMachine : StateMachine
         if (_supervisor is not null)
             Effects.Stop(_supervisor);
         _opening?.Cancel();
-        _conclusion?.Cancel();
+        _agreement?.Cancel();
         _archive.Clear();
         _opening = null;
         ForgetSupervisor();
-        _conclusion = null;
+        _agreement = null;
         _job = null;
         _hospitalsHoldJob = false;
         _refusals = [];

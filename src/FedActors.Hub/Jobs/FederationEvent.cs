@@ -24,7 +24,7 @@ public abstract record FederationEvent(DateTimeOffset At)
 
     /// <summary>An attempt begins. A restarted hub repeats this offer. Usually one write holds the last round's
     /// <see cref="RoundCommitted"/> and this event.</summary>
-    public sealed record OfferMade(DateTimeOffset At, Offer Offer) : FederationEvent(At);
+    public sealed record OfferMade(DateTimeOffset At, RoundOffer Offer) : FederationEvent(At);
 
     /// <summary>The round has its sum. The words of a large one are durable in the blob store.</summary>
     /// <param name="Stored">As <see cref="SupervisionProtocol.RoundClosed.Stored"/>.</param>
@@ -45,11 +45,12 @@ public abstract record FederationEvent(DateTimeOffset At)
         : FederationEvent(At);
 
     /// <summary>Hospitals have written to the job's researchers.</summary>
-    public sealed record LettersKept(DateTimeOffset At, ImmutableArray<Letter> Letters) : FederationEvent(At);
+    public sealed record ProgressStored(DateTimeOffset At, ImmutableArray<EncryptedProgress> Progress)
+        : FederationEvent(At);
 
     /// <summary>The hospitals have signed and released a result. Its large parts are durable in the blob store.
     /// </summary>
-    /// <param name="IsFinal">False for the newest model of a job with noise, which may go on.</param>
+    /// <param name="IsFinal">False for the newest model of a job with differential privacy, which may go on.</param>
     public sealed record ResultReleased(DateTimeOffset At, ReleasedResult Result, bool IsFinal) : FederationEvent(At);
 }
 

@@ -16,8 +16,8 @@ namespace FedActors.Hub.Jobs;
 public sealed record FederationState
 {
     // Active hospitals store their state within 16 MiB of sums, and say so two rounds later.
-    private const long LeastKeptBytes = 64 << 20;
-    private const int LeastKeptSums = 3;
+    private const long MinKeptBytes = 64 << 20;
+    private const int MinKeptSums = 3;
 
     public static FederationState Empty { get; } = new();
 
@@ -53,9 +53,9 @@ public sealed record FederationState
     /// <summary>All attempts that ended without a sum, in order.</summary>
     public ImmutableList<FederationEvent.AttemptFailed> Failures { get; private init; } = [];
 
-    public ImmutableList<Letter> Letters { get; private init; } = [];
+    public ImmutableList<EncryptedProgress> Progress { get; private init; } = [];
 
-    /// <summary>The newest round that a letter describes.</summary>
+    /// <summary>The newest round that a progress report describes.</summary>
     public int Reported { get; private init; }
 
     /// <summary>Null until the hospitals have released a result, and again if the job goes on after that.</summary>
@@ -105,10 +105,10 @@ public sealed record FederationState
     /// <summary>The event that commits the open attempt.</summary>
     /// <param name="ledgers">As <see cref="FederationEvent.RoundCommitted.Ledgers"/>.</param>
     /// <param name="followers">The hospitals that may still need sums.</param>
-    /// <param name="mostBytes">As <see cref="HubContext.KeptSumBytes"/>.</param>
+    /// <param name="maxBytes">As <see cref="HubContext.KeptSumBytes"/>.</param>
     public FederationEvent.RoundCommitted Commit(
         SupervisionProtocol.RoundClosed ended, ImmutableArray<SignedLedgerHead> ledgers,
-        IEnumerable<HospitalId> followers, long mostBytes, DateTimeOffset now)
+        IEnumerable<HospitalId> followers, long maxBytes, DateTimeOffset now)
     {
         var sum = ended.Sum;
         var words = sum.Vector.Words;
@@ -122,7 +122,7 @@ public sealed record FederationState
         };
         var keptFrom = KeptFrom;
         if (words.IsLarge)
-            keptFrom = ChooseKeptFrom(AddStored(record, ended.Stored), followers, words.Length, mostBytes);
+            keptFrom = ChooseKeptFrom(AddStored(record, ended.Stored), followers, words.Length, maxBytes);
         var committed = new FederationEvent.RoundCommitted(
             now, record, sum.With(BlobProtocol.Strip(words)), ended.Stored, keptFrom, ledgers);
         return committed with { Link = AuditChain.After(Link, committed) };
@@ -156,10 +156,10 @@ public sealed record FederationState
             Rounds = Rounds.RemoveAt(Rounds.Count - 1),
             Reported = Math.Min(Reported, Rounds.Count - 1),
         },
-        FederationEvent.LettersKept e => this with
+        FederationEvent.ProgressStored e => this with
         {
-            Letters = Letters.AddRange(e.Letters),
-            Reported = Math.Max(Reported, e.Letters.Max(letter => letter.Round)),
+            Progress = Progress.AddRange(e.Progress),
+            Reported = Math.Max(Reported, e.Progress.Max(progress => progress.Round)),
         },
         FederationEvent.ResultReleased e => this with { Result = e, Open = null },
         _ => throw CannotFollow(@event),
@@ -180,10 +180,10 @@ public sealed record FederationState
 
     // A sum is kept until every follower has stored a later state, or until the newer sums fill the limit.
     private int ChooseKeptFrom(
-        ImmutableDictionary<HospitalId, int> stored, IEnumerable<HospitalId> followers, long newest, long mostBytes)
+        ImmutableDictionary<HospitalId, int> stored, IEnumerable<HospitalId> followers, long newest, long maxBytes)
     {
         var needed = followers.Select(hospital => stored.GetValueOrDefault(hospital)).DefaultIfEmpty().Min() + 1;
-        var room = Math.Max(mostBytes, LeastKeptBytes + LeastKeptSums * newest) - newest;
+        var room = Math.Max(maxBytes, MinKeptBytes + MinKeptSums * newest) - newest;
         var first = Rounds.Count + 1;
         while (first > Math.Max(KeptFrom, needed))
         {

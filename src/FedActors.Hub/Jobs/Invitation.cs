@@ -22,10 +22,10 @@ public abstract record Invitation
     /// <param name="members">The job's hospitals, sorted.</param>
     /// <param name="absence">Why a hospital cannot take part now, as "away"; null if it can.</param>
     public static Invitation Invite(
-        Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
+        Quorum quorum, HospitalSampler sampler, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
         var present = members.Where(hospital => absence(hospital) is null).ToHashSet();
-        var participants = Draw(quorum, lottery, members, present);
+        var participants = Draw(quorum, sampler, members, present);
         var areEnough = participants.Count(present.Contains) >= quorum.CountNeeded(participants.Length);
         if (areEnough && quorum.Participation.Require.All(present.Contains))
             return new Complete(participants);
@@ -43,7 +43,7 @@ public abstract record Invitation
         if (NameAbsent(members, absence) is { Length: > 0 } absent)
             return new Blocked(
                 HubFaults.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
-        return Invite(quorum.NeedingAll(members), Lottery.None, members, absence);
+        return Invite(quorum.NeedingAll(members), HospitalSampler.None, members, absence);
     }
 
     /// <summary>Decides about a round of a job that needs all hospitals of its study.</summary>
@@ -65,12 +65,12 @@ public abstract record Invitation
     /// <remarks>The choice depends only on the job's seed and the round. If no hospital is away, a new attempt invites
     /// the same hospitals.</remarks>
     private static ImmutableArray<HospitalId> Draw(
-        Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, HashSet<HospitalId> present)
+        Quorum quorum, HospitalSampler sampler, ImmutableArray<HospitalId> members, HashSet<HospitalId> present)
     {
         var size = quorum.Participation.CountInvited(members.Length);
         if (size == members.Length)
             return members;
-        var drawn = lottery.Shuffle(members);
+        var drawn = sampler.Shuffle(members);
         return
         [
             .. quorum.Participation.Require.Where(members.Contains).Concat(drawn.Where(present.Contains)).Concat(drawn)
@@ -93,10 +93,10 @@ public abstract record Invitation
 }
 
 /// <summary>The order in which one round prefers hospitals. It depends only on the job's seed and the round.</summary>
-public readonly record struct Lottery(long Seed, int Round)
+public readonly record struct HospitalSampler(long Seed, int Round)
 {
     /// <summary>For a round in which the order does not matter.</summary>
-    public static Lottery None => default;
+    public static HospitalSampler None => default;
 
     public HospitalId[] Shuffle(ImmutableArray<HospitalId> members)
     {

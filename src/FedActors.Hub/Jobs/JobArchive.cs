@@ -65,7 +65,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         _importers.Clear();
     }
 
-    public void Serve(RoundProtocol.SumsWanted wanted, FederationState state)
+    public void Serve(RoundProtocol.SumsRequested wanted, FederationState state)
     {
         if (wanted.Round < 1 || wanted.Round > state.Rounds.Count)
             return;
@@ -81,7 +81,8 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
 
     /// <param name="generation">Only its members have the key of an earlier result.</param>
     public void Serve(
-        RoundProtocol.StartWanted wanted, JobProtocol.StartJob job, GenerationName generation, IHospitalView hospitals)
+        RoundProtocol.StartRequested wanted, JobProtocol.StartJob job, GenerationName generation,
+        IHospitalView hospitals)
     {
         var isAsking = _importers.Count > 0 && _importers.Values.All(id => id == wanted.Id);
         _importers[wanted.Hospital] = wanted.Id;
@@ -193,7 +194,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
     private void AskNextHolder(RoundId id, GenerationName generation)
     {
         if (_holders.TryPeek(out var holder))
-            effects.Tell(holder, new RoundProtocol.ModelWanted(id, generation.Id));
+            effects.Tell(holder, new RoundProtocol.ModelRequested(id, generation.Id));
         else
             AnswerImporters(Payload.Empty);
     }

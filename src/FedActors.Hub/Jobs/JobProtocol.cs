@@ -15,7 +15,7 @@ namespace FedActors.Hub.Jobs;
 ///      │ ── StartJob ──────────────────────▶ │
 ///      │ ◀─────────── JobStarted, JobRefused │
 ///      │ ◀───────── RoundReported, each time │
-///      │ ── AbortJob, RecordsWanted, ... ──▶ │   at any time
+///      │ ── AbortJob, RecordsRequested, ... ──▶ │   at any time
 ///      │ ◀─ JobFinished, JobFailed, JobWaits │
 /// </code>
 /// </summary>
@@ -25,8 +25,9 @@ public static class JobProtocol
 
     /// <summary>Submitter → coordinator. Run the job, or continue it from the end of the journal.</summary>
     /// <param name="Roster">The hospitals of the study that are members now.</param>
-    /// <param name="Consent">The hospitals' answers when the job was started.</param>
-    public sealed record StartJob(SignedJob Job, ImmutableArray<HospitalId> Roster, Consent Consent) : IJobMessage
+    /// <param name="Approvals">The hospitals' answers when the job was started.</param>
+    public sealed record StartJob(SignedJob Job, ImmutableArray<HospitalId> Roster, JobApprovals Approvals)
+        : IJobMessage
     {
         /// <inheritdoc cref="JobStart.NominalPatients"/>
         public long NominalPatients { get; init; }
@@ -49,7 +50,7 @@ public static class JobProtocol
     public sealed record StopJob(string Job, string Reason) : IJobMessage;
 
     /// <summary>Anyone → coordinator. Asks for the committed rounds.</summary>
-    public sealed record RecordsWanted : IJobMessage;
+    public sealed record RecordsRequested : IJobMessage;
 
     /// <summary>Coordinator → requester.</summary>
     /// <param name="Failures">Attempts that ended without a sum.</param>
@@ -57,7 +58,7 @@ public static class JobProtocol
         ImmutableArray<CommittedSum> Committed, ImmutableArray<FederationEvent.AttemptFailed> Failures) : IJobMessage
     {
         /// <summary>What hospitals have written to the job's researchers, oldest first.</summary>
-        public ImmutableArray<Letter> Letters { get; init; } = [];
+        public ImmutableArray<EncryptedProgress> Progress { get; init; } = [];
 
         /// <summary>Its large payloads are only named. Null until the hospitals have released a result.</summary>
         public ReleasedResult? Result { get; init; }

@@ -47,7 +47,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <summary>The key generations that were begun only for hospitals that shall sign.</summary>
     public int SigningGenerations { get; set; }
 
-    /// <summary>The <see cref="Offer.Draw"/> that the hospitals have asked for; null if they have not.</summary>
+    /// <summary>The <see cref="RoundOffer.Draw"/> that the hospitals have asked for; null if they have not.</summary>
     public int? WantedDraw { get; set; }
 
     /// <summary>Why an operator has aborted or paused the job; else null.</summary>
@@ -88,7 +88,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <param name="generation">A draw prefers its members. Null before the hospitals have agreed on keys.</param>
     public Invitation Invite(FederationState state, GenerationName? generation)
     {
-        var candidates = new Candidates(state.Roster, start.Consent, hub.Hospitals.Suspended, ExplainAbsence);
+        var candidates = new EligibleHospitals(state.Roster, start.Approvals, hub.Hospitals.Suspended, ExplainAbsence);
         var draw = ChooseDraw(state);
         var invitation = candidates.Invite(Signed, draw, ListFixed(state));
         if (draw == 0 || generation is null || invitation is Invitation.Blocked)
@@ -99,7 +99,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     }
 
     /// <summary>The next offer. It may invite too few hospitals.</summary>
-    public Offer CreateOffer(
+    public RoundOffer CreateOffer(
         FederationState state, ImmutableArray<HospitalId> participants,
         IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
@@ -108,7 +108,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
             || hub.Hospitals.IsGone(hospital) || refusals.GetValueOrDefault(hospital)?.IsLasting == true);
         var isGuarded = hub.HospitalsUseMasks && Signed.ChooseQuorum(participants).AllowsDropouts(participants)
             && (!Signed.Outline.HasNoise || IsLossLikely(state, invited, refusals));
-        return new Offer(
+        return new RoundOffer(
             state.Next, generation.Id, generation.KeyId, state.Serial + 1, isGuarded, participants, invited,
             ChooseDraw(state));
     }
@@ -131,7 +131,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
         return WantedDraw ?? (last == 0 ? 0 : last + 1);
     }
 
-    // With noise, a lost direct attempt costs a spare release.
+    // With differential privacy, a lost direct attempt costs a spare release.
     private bool IsLossLikely(
         FederationState state, ImmutableArray<HospitalId> invited, IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
@@ -144,5 +144,5 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     }
 
     private string? ExplainAbsence(HospitalId hospital) =>
-        hub.Hospitals.ExplainAbsence(hospital) ?? start.Consent.ExplainAbsence(hospital);
+        hub.Hospitals.ExplainAbsence(hospital) ?? start.Approvals.ExplainAbsence(hospital);
 }

@@ -19,7 +19,7 @@ internal sealed class AttemptAggregator(ReactionBuilder effects)
 
     public void Ask(IAggregationMessage message)
     {
-        if (message is AddVector { Vector.Words.IsLarge: true } or UnmaskWanted { Sum.Words.IsLarge: true })
+        if (message is AddVector { Vector.Words.IsLarge: true } or UnmaskRequested { Sum.Words.IsLarge: true })
             KeepHere();
         _unanswered?.Add(message);
         effects.Send(_child ?? Start(mayBeRemote: _unanswered is not null), message);
@@ -53,7 +53,7 @@ internal sealed class AttemptAggregator(ReactionBuilder effects)
     // The name of a failed aggregator is not free until that actor has stopped.
     private Peer.Child Start(bool mayBeRemote)
     {
-        _child = new Peer.Child($"{MainActors.SecureAggregator}-{++_started}");
+        _child = new Peer.Child($"{ActorNames.SecureAggregator}-{++_started}");
         effects.Add(new StartAggregator(_child, mayBeRemote));
         return _child;
     }

@@ -8,7 +8,7 @@ namespace FedActors.Hub.Rounds;
 
 /// <summary>
 /// The actor that runs one attempt at one round of secure aggregation. <see cref="SupervisorMachine"/> makes its
-/// decisions. It is persistent only if the attempt has dropout recovery (<see cref="Offer.IsGuarded"/>). Parent:
+/// decisions. It is persistent only if the attempt has dropout recovery (<see cref="RoundOffer.IsGuarded"/>). Parent:
 /// Coordinator. Children: the attempt's aggregator. Persistence id: <see cref="SupervisorMachine.NameJournal"/>.
 /// </summary>
 public sealed class RoundSupervisor : JournalingActor
@@ -16,7 +16,7 @@ public sealed class RoundSupervisor : JournalingActor
     private readonly SupervisorMachine _machine;
     private readonly PhaseMeter _meter;
 
-    public RoundSupervisor(Offer offer, bool isMeasured, HubServices hub)
+    public RoundSupervisor(RoundOffer offer, bool isMeasured, HubServices hub)
         : this(new SupervisorMachine(hub.Context), isMeasured, hub) =>
         PersistenceId = SupervisorMachine.NameJournal(offer);
 
@@ -33,7 +33,7 @@ public sealed class RoundSupervisor : JournalingActor
     /// <summary>An attempt without dropout recovery records no event. So its actor has no journal, and need not wait
     /// for a replay.</summary>
     /// <param name="isMeasured">Whether the node's metrics show its phases.</param>
-    public static Props Props(Offer offer, bool isMeasured, HubServices hub) => offer.IsGuarded
+    public static Props Props(RoundOffer offer, bool isMeasured, HubServices hub) => offer.IsGuarded
         ? Akka.Actor.Props.Create<RoundSupervisor>(offer, isMeasured, hub)
         : Akka.Actor.Props.Create<Transient>(new SupervisorMachine(hub.Context), isMeasured, hub);
 

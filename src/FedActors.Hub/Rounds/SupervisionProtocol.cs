@@ -13,7 +13,7 @@ namespace FedActors.Hub.Rounds;
 ///   coordinator                          supervisor
 ///      │ ── OpenRound ───────────────────▶ │   the offer is durable
 ///      │ ── AbortRound ──────────────────▶ │   if an operator ends the job
-///      │ ◀────────────── what hospitals ask │   SumsWanted, StartWanted, Reported
+///      │ ◀────────────── what hospitals ask │   SumsRequested, StartRequested, Reported
 ///      │ ◀─ RoundEnded, RoundFailed, Agreed │   the supervisor's last message; it stops then
 /// </code>
 /// </summary>

@@ -19,24 +19,24 @@ namespace FedActors.Hub.Rounds;
 /// phases, enforces their deadlines and the quorum, and decides which hospitals are in the sum.
 /// <para>A <i>direct</i> attempt has one phase: each hospital uploads its masked update, and one dropout fails the
 /// attempt. A <i>guarded</i> attempt recovers from dropouts. The hospitals first deal secret shares, then upload, then
-/// sign the list of survivors, and then release the shares that unmask the sum (<see cref="Recovery"/>). Only a guarded
-/// attempt has a journal.</para>
+/// sign the list of survivors, and then release the shares that unmask the sum (<see cref="DropoutRecovery"/>). Only a
+/// guarded attempt has a journal.</para>
 /// The supervisor knows no model, so it learns the length of the vectors from the hospitals. Messages:
 /// <see cref="SupervisionProtocol"/> and <see cref="RoundProtocol"/>.
 /// </summary>
 /// <param name="hub">Its roster must not change during the attempt.</param>
 public sealed class SupervisorMachine(HubContext hub) : StateMachine
 {
-    private readonly Majority<Digest, Deal> _deals = new();
-    private readonly Majority<UploadShape, Upload> _uploads = new();
+    private readonly MajorityVote<Digest, Deal> _deals = new();
+    private readonly MajorityVote<UploadShape, Upload> _uploads = new();
     private readonly Dictionary<(DropReason, int Subject), int> _votes = [];
     private readonly HashSet<HospitalId> _ready = [];
     private readonly HashSet<HospitalId> _queued = [];                          // the log has named them
     private RoundEvent.DealersFixed? _dealers;
     private RoundEvent.SurvivorsFixed? _survivors;
     private BeginRound _request = null!;
-    private RollCall _roll = null!;
-    private Recovery? _recovery;
+    private PendingHospitals _roll = null!;
+    private DropoutRecovery? _recovery;
     private RoundClosed? _collected;                                            // waits for its vector, or for the disk
     private DateTimeOffset _openedAt;
     private bool _isConfirmed;
@@ -44,7 +44,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     public RoundPhase Phase => _roll?.Phase ?? RoundPhase.NotOpened;
 
-    private Offer Offer => _request.Offered.Offer;
+    private RoundOffer Offer => _request.Offered.Offer;
 
     private RoundId Id => Offer.Id;
 
@@ -69,7 +69,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     // The hospitals may say that they are ready, but have not yet been told to begin.
     private bool AwaitsConfirmation => Phase == RoundPhase.Training && !_isConfirmed;
 
-    public static string NameJournal(Offer offer) =>
+    public static string NameJournal(RoundOffer offer) =>
         $"round-{offer.Id.Job}-{offer.Id.Round}-{offer.Id.Attempt}-{$"{offer.Hash}"[..8]}";
 
     public override void Apply(object @event)
@@ -109,11 +109,11 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
                 _roll.DropAbsent(undelivered.Hospital);
                 AdvancePhase();
                 break;
-            case RollCall.Due when _roll.Awaited.Count > 0:
+            case PendingHospitals.Due when _roll.Awaited.Count > 0:
                 if (!_roll.TryExtend(Now))
                     DropSilent();
                 break;
-            case RollCall.Look when _roll.Awaited.Count > 0:
+            case PendingHospitals.Tick when _roll.Awaited.Count > 0:
                 if (CanEndWithoutDisconnected())
                     DropSilent();
                 break;
@@ -147,7 +147,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             case AbortRound asked:
                 Fail(HubFaults.JobAborted, asked.Reason);
                 break;
-            case RoundStatusWanted:
+            case RoundStatusRequested:
                 Effects.Send(sender, DescribeStatus());
                 break;
         }
@@ -165,7 +165,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         _request = request;
         _openedAt = Now;
-        _roll = new RollCall(Id.Job, Terms.PhaseDeadline, hub.Hospitals, Effects);
+        _roll = new PendingHospitals(Id.Job, Terms.PhaseDeadline, hub.Hospitals, Effects);
         var dropped = _survivors?.Dropped ?? _dealers?.Dropped ?? request.Absent;
         foreach (var dropout in dropped)
             _roll.Drop(dropout);
@@ -201,7 +201,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private void OnAnswer(IRoundAnswer answer)
     {
-        if (answer is Reported or SumsWanted or StartWanted)
+        if (answer is Reported or SumsRequested or StartRequested)
         {
             Effects.Send(Peer.Parent, answer);
             return;
@@ -240,7 +240,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         if (_queued.Add(hospital))
             Effects.Info("Round {RoundId} waits for a program's turn at {Hospital}", Id, hospital);
-        if (Now - _openedAt - Terms.Participation.Deadline < LongestQueue)
+        if (Now - _openedAt - Terms.Participation.Deadline < MaxQueueTime)
             _roll.Restart(Terms.Participation.Deadline, Now);
     }
 
@@ -292,7 +292,8 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             return false;
         if (contribution.Note is not { } ledgerHead)
             return true;
-        return ledgerHead.Scope.Length <= SignedLedgerHead.LongestScope && ledgerHead.Hospital == contribution.Hospital;
+        return ledgerHead.Scope.Length <= SignedLedgerHead.MaxScopeLength
+            && ledgerHead.Hospital == contribution.Hospital;
     }
 
     private void Drop(Declined declined)
@@ -315,7 +316,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         var claim = (declined.Reason, declined.Subject);
         _votes[claim] = _votes.GetValueOrDefault(claim) + 1;
-        if (_votes[claim] >= Thresholds.Convincing)
+        if (_votes[claim] >= Thresholds.SignatureThreshold)
             End(new Agreed(Id, declined.Reason, declined.Subject, _roll.Dropped), isOverFor: []);
     }
 
@@ -339,7 +340,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     private bool IsIn(HospitalId hospital) => !_roll.HasDropped(hospital);
 
     private bool AreEnough(IEnumerable<HospitalId> hospitals) =>
-        Shortage.AreEnough([.. hospitals], Quorum, Offer.Participants.Length);
+        QuorumCheck.AreEnough([.. hospitals], Quorum, Offer.Participants.Length);
 
     private bool CanMakeSum(IReadOnlyCollection<HospitalId> hospitals)
     {
@@ -417,7 +418,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     // Keeps the largest group of hospitals with the same view, and drops the others. If that group is too small, it
     // fails the attempt, and returns null.
-    private Majority<TKey, TAnswer>.Group? ChooseGroup<TKey, TAnswer>(Majority<TKey, TAnswer> answers)
+    private MajorityVote<TKey, TAnswer>.Group? ChooseGroup<TKey, TAnswer>(MajorityVote<TKey, TAnswer> answers)
         where TKey : notnull
     {
         var group = answers.FindLargest();
@@ -459,7 +460,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         var sum = new SealedSum(Offer, [.. uploads.Select(upload => upload.Contribution)], uploads[0].Vector);
         var stored = uploads.Select(upload => Math.Clamp(upload.Stored, 0, Id.Round - 1));
         _collected = new RoundClosed(sum, group.Key.Iteration, [.. stored], _roll.Dropped);
-        Aggregator.Ask(new AggregationProtocol.SumWanted(Id, group.Number));
+        Aggregator.Ask(new AggregationProtocol.SumRequested(Id, group.Number));
     }
 
     private void OnAdded(SealedVector vector)
@@ -491,16 +492,17 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private void BeginRecovery(SealedSum masked)
     {
-        _recovery = new Recovery(masked, _dealers!.Deals, Thresholds.Quorum, hub.Identity.Roster, _roll, Effects);
+        _recovery =
+            new DropoutRecovery(masked, _dealers!.Deals, Thresholds.Quorum, hub.Identity.Roster, _roll, Effects);
         _recovery.Begin(Terms.PhaseDeadline, Now);
     }
 
-    private void AdvanceRecovery(Recovery recovery)
+    private void AdvanceRecovery(DropoutRecovery recovery)
     {
         if (recovery.TakeRequest() is { } request)
             Aggregator.Ask(request);
         else if (recovery.FindFailure() is { } fault)
-            Fail(fault.Number, Shortage.AddReasons(fault.What, _roll.Dropped));
+            Fail(fault.Number, QuorumCheck.AddReasons(fault.What, _roll.Dropped));
     }
 
     // One failure may be chance. After a second failure, the attempt ends.
@@ -519,7 +521,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     }
 
     private void FailBelowQuorum(IReadOnlyCollection<HospitalId> present) =>
-        End(Shortage.Explain(Id, present, Quorum, Offer.Participants.Length, _roll.Dropped), Offer.Invited);
+        End(QuorumCheck.Explain(Id, present, Quorum, Offer.Participants.Length, _roll.Dropped), Offer.Invited);
 
     private void Fail(FaultNumber number, string reason) =>
         End(new RoundFailed(Id, number, reason, _roll.Dropped), Offer.Invited);

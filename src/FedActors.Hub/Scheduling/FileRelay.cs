@@ -17,9 +17,9 @@ internal sealed class FileRelay(SchedulerMachine scheduler)
         object? question = request switch
         {
             _ when !IsInStudy(request) => null,
-            LackingFilesWanted => new ListLacking(ListNeeded(request.Study)),
+            MissingFilesRequested => new ListMissingBlobs(ListNeeded(request.Study)),
             KeepFile keep when IsNamed(keep) => new PutFile(keep.Sha256, keep.Content, ListNeeded(keep.Study)),
-            FilePartWanted wanted => new GetPart(wanted.Sha256, wanted.Part, OwnedBlobs.Files(wanted.Study)),
+            FilePartRequested wanted => new GetPart(wanted.Sha256, wanted.Part, OwnedBlobs.Files(wanted.Study)),
             _ => null,
         };
         if (question is not null)

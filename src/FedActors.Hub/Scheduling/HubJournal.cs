@@ -20,7 +20,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Message<FederationEvent.RoundCommitted>("round-committed/1",
             "At", "Record", "Sum", "Stored", "KeptFrom", "Ledgers", "Link"),
         Message<FederationEvent.AttemptFailed>("attempt-failed/1", "At", "Id", "Number", "Reason", "Dropped"),
-        Message<FederationEvent.LettersKept>("letters-kept/1", "At", "Letters"),
+        Message<FederationEvent.ProgressStored>("letters-kept/1", "At", "Progress"),
         Message<FederationEvent.ResultReleased>("result-released/1", "At", "Result", "IsFinal"),
 
         Message<SchedulerEvent.StudyProposed>("study-proposed/1", "At", "Study"),

@@ -15,8 +15,8 @@ internal static class JobAdmission
     public static void Admit(SignedStudy study, Roster roster, HubContext hub, DateTimeOffset now)
     {
         var plan = study.Plan;
-        if (!study.IsGenuine(roster))
-            throw DoubtSignature(study.Author);
+        if (!study.HasValidSignature(roster))
+            throw FindSignatureFault(study.Author);
         if (StudyRules.FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
         // A member who has left must not keep the others from ending their study.
@@ -26,8 +26,8 @@ internal static class JobAdmission
         if (plan.Hospitals.RemoveAll(roster.Contains) is [var stranger, ..])
             throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{stranger}'.",
                 "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
-        if (hub.HospitalsUseMasks && plan.Hospitals.Length > Thresholds.MostHospitals)
-            throw new FaultException(StudyRules.OutOfRange("hospitals", $"Name at most {Thresholds.MostHospitals}."));
+        if (hub.HospitalsUseMasks && plan.Hospitals.Length > Thresholds.MaxHospitals)
+            throw new FaultException(StudyRules.OutOfRange("hospitals", $"Name at most {Thresholds.MaxHospitals}."));
         if (plan.People.FirstOrDefault(name => roster.FindPerson(name)?.Role != Role.Researcher) is { } person)
             throw new FaultException(new Fault(JobFaults.SignerUnknown, $"There is no researcher '{person}'.",
                 "study.people", "'fedactors members list' shows the researchers."));
@@ -39,11 +39,11 @@ internal static class JobAdmission
         if (StudyRules.CheckCase(study.Plan.Name, state.Studies.Select(one => one.Plan.Name), "study.name") is { } twin)
             return twin;
         var known = state.ListVersions(study.Plan.Name);
-        if (known.Count > 0 && StudyVersions.Check(known, study, now) is { } misfit)
-            return misfit;
+        if (known.Count > 0 && StudyVersions.Check(known, study, now) is { } mismatch)
+            return mismatch;
         return known.Count > 0 && study.Plan.IsRetracted
             ? null
-            : new PersonQuota(state, study.Author, now).Check(study.Plan);
+            : new UserQuota(state, study.Author, now).Check(study.Plan);
     }
 
     /// <summary>The event of a new job. It says who may read the job.</summary>
@@ -52,8 +52,8 @@ internal static class JobAdmission
         SchedulerProtocol.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
     {
         var signed = submit.Job;
-        if (!signed.IsGenuine(roster))
-            throw DoubtSignature(signed.Author);
+        if (!signed.HasValidSignature(roster))
+            throw FindSignatureFault(signed.Author);
         if (state.FindStudy(signed.Study) is not { Plan: var study } || !study.People.Contains(signed.Author)
             || !state.FindNewest(signed).Plan.People.Contains(signed.Author))
             throw new FaultException(new Fault(JobFaults.NotInStudy, $"{signed.Author} has no such study.",
@@ -98,7 +98,8 @@ internal static class JobAdmission
         var terms = signed.Job.Terms;
         signed.Job.CheckTerms();
         var isSound = terms.Study == study.Name && signed.Job.Start == JobStart.None && signed.Outline.IsValid();
-        if (!isSound || signed.Job.Length > StudyRules.LongestStudy || signed.Snapshots.Length > study.Hospitals.Length)
+        if (!isSound || signed.Job.Length > StudyRules.MaxStudyDuration
+            || signed.Snapshots.Length > study.Hospitals.Length)
             return [new Fault(
                 JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
                 "Submit it with 'fedactors job run'.")];
@@ -106,13 +107,13 @@ internal static class JobAdmission
             return [reserved];
         if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } twin)
             return [twin];
-        if (terms.EarlierJob is { } name && CheckEarlier(name, state.Find(name)) is { } misfit)
-            return [misfit];
+        if (terms.EarlierJob is { } name && CheckEarlier(name, state.Find(name)) is { } mismatch)
+            return [mismatch];
         return terms.Participation.FindFaults([.. study.Hospitals.Where(roster.Contains)]);
     }
 
-    private static FaultException DoubtSignature(string author) => new(new Fault(
-        JobFaults.SignerUnknown, $"The signature is not that of a researcher '{PeerText.Safe(author)}'.", "",
+    private static FaultException FindSignatureFault(string author) => new(new Fault(
+        JobFaults.SignerUnknown, $"The signature is not that of a researcher '{UntrustedText.Safe(author)}'.", "",
         "Only a researcher who is a member now can sign. Use that person's identity."));
 
     private static void RefuseEnded(StudyPlan study, DateTimeOffset now)

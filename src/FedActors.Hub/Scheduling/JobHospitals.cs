@@ -14,7 +14,8 @@ namespace FedActors.Hub.Scheduling;
 /// <param name="name">The job's name.</param>
 internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 {
-    private SitePublicKey? _authorKey;                                          // it has verified the job's signature
+    // it has verified the job's signature
+    private SigningPublicKey? _authorKey;
 
     /// <summary>The hospitals of an exact job's first sum. Empty before that sum. Null if only the coordinator knows
     /// them.</summary>
@@ -25,7 +26,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 
     public SignedStudy Study => scheduler.State.FindStudy(Job.Signed.Study)!;
 
-    public Consent Consent => scheduler.Relay.GetConsent(Job);
+    public JobApprovals Approvals => scheduler.Relay.GetConsent(Job);
 
     /// <summary>The study's hospitals that are still members.</summary>
     public ImmutableArray<HospitalId> Members =>
@@ -39,42 +40,42 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 
     /// <summary>The members that are not suspended and have not refused the job.</summary>
     public ImmutableArray<HospitalId> ListWilling() =>
-        Members.RemoveAll(View.Suspended.Contains).RemoveRange(Consent.Refusing);
+        Members.RemoveAll(View.Suspended.Contains).RemoveRange(Approvals.Refusing);
 
     /// <summary>Whether all attached hospitals have said if they approve the job.</summary>
-    public bool HaveAnswered() => ListAttached().All(Consent.Answers.ContainsKey);
+    public bool HaveAnswered() => ListAttached().All(Approvals.Answers.ContainsKey);
 
     /// <summary>The attached hospitals that have approved the job, and are still receiving its files.</summary>
     public List<HospitalId> ListReceiving()
     {
-        var answers = Consent.Answers;
+        var answers = Approvals.Answers;
         return [.. ListAttached().Where(one => answers.GetValueOrDefault(one)?.Number == JobFaults.FilesInTransit)];
     }
 
     /// <summary>Why no round can open now; null if one can.</summary>
     public Invitation.Blocked? FindObstacle()
     {
-        var consent = Consent;
-        return InviteWithout(one => View.ExplainAbsence(one) ?? consent.ExplainAbsence(one)) as Invitation.Blocked;
+        var approvals = Approvals;
+        return InviteWithout(one => View.ExplainAbsence(one) ?? approvals.ExplainAbsence(one)) as Invitation.Blocked;
     }
 
     /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null
     /// if it can still begin.</summary>
     public Fault? FindRefusal()
     {
-        var consent = Consent;
+        var approvals = Approvals;
         if (CheckAuthor() is { } fault)
             return fault;
-        var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
+        var lost = approvals.Refusing.Union(approvals.Hospitals.Except(Members)).ToHashSet();
         if (lost.Count == 0 || InviteWithout(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Complete)
             return null;
-        var reasons = lost.Order().GroupBy(one => consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked.",
+        var reasons = lost.Order().GroupBy(one => approvals.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked.",
             (reason, hospitals) => $"{string.Join(", ", hospitals)}: {reason}");
         var rule = Job.Signed.NeedsAll ? "Every sum without noise must hold all hospitals of the study."
             : "The job needs them.";
-        var number = consent.Refusing.Select(one => consent.Answers[one].Number)
+        var number = approvals.Refusing.Select(one => approvals.Answers[one].Number)
             .FirstOrDefault(one => one?.IsRefusal() == true);
-        var fix = lost.Count < consent.Hospitals.Length ? Consent.WithoutThem
+        var fix = lost.Count < approvals.Hospitals.Length ? JobApprovals.WithoutThem
             : "Ask for less in a job of another name, or ask the data officers.";
         if (number == JobFaults.CannotRunNetwork)
             fix = "Nothing was charged. When the cause is removed, submit the job again.";
@@ -87,9 +88,9 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     /// <summary>A sentence for the submitter; null if no hospital has refused and none is pending.</summary>
     public string? DescribeUnapproved()
     {
-        var consent = Consent;
-        var others = consent.Refusing.Union(consent.Pending).Order()
-            .Select(one => $"{one} ({consent.ExplainAbsence(one)})");
+        var approvals = Approvals;
+        var others = approvals.Refusing.Union(approvals.Pending).Order()
+            .Select(one => $"{one} ({approvals.ExplainAbsence(one)})");
         return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
     }
 
@@ -111,7 +112,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
         if (IsExact && Required is null && !Job.Signed.NeedsAll)
             return new Invitation.Complete([]);
-        var candidates = new Candidates(Members, Consent, View.Suspended, absence);
+        var candidates = new EligibleHospitals(Members, Approvals, View.Suspended, absence);
         return candidates.Invite(Job.Signed, Job.Signed.DrawsHospitals ? 1 : 0, Required ?? []);
     }
 }

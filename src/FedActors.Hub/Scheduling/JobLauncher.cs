@@ -35,7 +35,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private static readonly TimeSpan UploadDue = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan FilesDue = TimeSpan.FromHours(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(15);
 
     private readonly HashSet<HospitalId> _awaited = [];
     private DateTimeOffset _askedAt;
@@ -127,7 +127,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         // The hospitals themselves decide whether enough of them are left to release a model.
         if (Job.WantsNewestModel)
             return !isHubFull && Now >= _restUntil;
-        if ((FindMisfit() ?? Hospitals.FindRefusal()) is { } refusal)
+        if ((FindMismatch() ?? Hospitals.FindRefusal()) is { } refusal)
         {
             Fail(refusal);
             return false;
@@ -139,7 +139,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         if (!isAnswered && Now - _askedAt < ConsentDue)
             return false;
         // An officer may take weeks. Only an absent hospital uses up the job's patience.
-        if (obstacle is not null && Hospitals.Consent.Pending.IsEmpty)
+        if (obstacle is not null && Hospitals.Approvals.Pending.IsEmpty)
             _blockedSince ??= Now;
         else
             _blockedSince = null;
@@ -148,13 +148,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         else if (obstacle is not null)
             WaitFor(obstacle);
         else if (isHubFull)
-            Wait($"{SchedulerMachine.MostRunning} jobs are running. This job begins when one of them ends or pauses.");
+            Wait($"{SchedulerMachine.MaxRunning} jobs are running. This job begins when one of them ends or pauses.");
         else
             return Now >= _restUntil;
         return false;
     }
 
-    /// <summary>Before a job with noise, asks the hospitals for the heads of the ledgers.</summary>
+    /// <summary>Before a job with differential privacy, asks the hospitals for the heads of the ledgers.</summary>
     public void Begin()
     {
         _phase = Phase.Asking;
@@ -301,7 +301,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
     }
 
-    // The next job with noise may begin now, and so may a job that has waited for this one's place.
+    // The next job with differential privacy may begin now, and so may a job that has waited for this one's place.
     private void NoteAttempt(JobProtocol.IJobMessage report)
     {
         var isFirst = IsBeginning && report is JobProtocol.RoundReported or JobProtocol.AttemptReported;
@@ -380,7 +380,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     }
 
     // Why the remaining hospitals can never carry out the job; null if they can.
-    private Fault? FindMisfit()
+    private Fault? FindMismatch()
     {
         if (Terms.Participation.FindFaults(Hospitals.Members).FirstOrDefault() is not { } fault)
             return Terms.EarlierJob is { } earlier ? JobAdmission.CheckEarlier(earlier, Earlier) : null;
@@ -408,7 +408,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         Wait(obstacle.Reason);
         if (Hospitals.IsExact && Now - _blockedSince > Terms.Participation.Timeout)
-            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.participation.timeout", JobEnd.Again));
+            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.participation.timeout", JobFailurePolicy.Again));
     }
 
     // The log reports only the first reason. The list of jobs shows the current reason.
@@ -424,7 +424,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void Rest()
     {
         _restUntil = Now + _pause;
-        _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
+        _pause = _pause * 2 < MaxPause ? _pause * 2 : MaxPause;
     }
 
     private void ContinueIfAnswered()
@@ -450,13 +450,14 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _submitter = Peer.Nobody;
     }
 
-    // With noise, no sum may count the patients. So the hub adds the public numbers of the hospitals' policies.
+    // With differential privacy, no sum may count the patients. So the hub adds the public numbers of the hospitals'
+    // policies.
     private void FixNominalPatients()
     {
         var invited = Hospitals.ListWilling();
         var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
         var names = string.Join(", ", silent);
-        if (invited.Length - silent.Length < Terms.Participation.CountLeast())
+        if (invited.Length - silent.Length < Terms.Participation.CountMin())
         {
             TryAgain($"No answer from {names} about the public number of patients.");
             return;
@@ -484,7 +485,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void Start()
     {
         _phase = Phase.Running;
-        Effects.Send(Coordinator, new JobProtocol.StartJob(Job.Signed, Hospitals.Members, Hospitals.Consent)
+        Effects.Send(Coordinator, new JobProtocol.StartJob(Job.Signed, Hospitals.Members, Hospitals.Approvals)
         {
             NominalPatients = Job.NominalPatients,
             Holders = Earlier?.Signers ?? [],

@@ -67,12 +67,12 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
     public void OnTick()
     {
         BeginWaitingJobs(isEarly: false);
-        _awaitingNews.Reply(new SchedulerProtocol.News());
+        _awaitingNews.Reply(new SchedulerProtocol.JobUpdates());
     }
 
     public Peer.Child StartCoordinatorFor(JobLauncher launcher)
     {
-        var child = scheduler.NameChild($"{MainActors.Coordinator}-{launcher.Name}");
+        var child = scheduler.NameChild($"{ActorNames.Coordinator}-{launcher.Name}");
         _byChild[child] = launcher;
         Effects.Add(new SchedulerMachine.StartCoordinator(child, launcher.Name));
         return child;
@@ -103,7 +103,7 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
             Effects.CancelTimer(new Tick());
         scheduler.Relay.Forget(State.Find(ended.Job)!.Signed.Hash);
         ReplyIfAllEnded();
-        _awaitingNews.Reply(new SchedulerProtocol.News());
+        _awaitingNews.Reply(new SchedulerProtocol.JobUpdates());
         RequestEarlyTick();
     }
 
@@ -119,7 +119,7 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
         if (_launchers.ContainsKey(job))
             _awaitingNews.Add(sender);
         else
-            Effects.Send(sender, new SchedulerProtocol.News());
+            Effects.Send(sender, new SchedulerProtocol.JobUpdates());
     }
 
     // Jobs with differential privacy begin one after the other, so that all hospitals give their last budget to the
@@ -135,7 +135,7 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
                 continue;
             if (!launcher.TakeTick(isEarly))
                 continue;
-            if (!launcher.IsDue(isHubFull: running >= SchedulerMachine.MostRunning))
+            if (!launcher.IsDue(isHubFull: running >= SchedulerMachine.MaxRunning))
                 continue;
             if (launcher.HasNoise && hasPrivateJobBegun)
                 continue;

@@ -14,26 +14,26 @@ internal sealed class ReleaseRelay(ReactionBuilder effects)
     /// <summary>The timer's message: answer with what has come.</summary>
     public sealed record Due(Peer Asker);
 
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     private readonly List<Waiting> _waiting = [];
 
-    public void Ask(SchedulerProtocol.BoxesWanted wanted, ImmutableArray<HospitalId> signers, Peer asker)
+    public void Ask(SchedulerProtocol.WrappedKeysRequested wanted, ImmutableArray<HospitalId> signers, Peer asker)
     {
-        var question = new ResultProtocol.ReleaseWanted(
+        var question = new ResultProtocol.ReleaseRequested(
             new RoundId(wanted.Job, 1, 1), wanted.Result, [], WithModel: false);
         foreach (var hospital in signers)
             effects.Tell(hospital, question);
         _waiting.Add(new Waiting(wanted, asker, [.. signers], []));
-        effects.StartTimer(new Due(asker), LongestWait);
+        effects.StartTimer(new Due(asker), MaxWait);
     }
 
     /// <summary>Takes a hospital's answer, or learns that it cannot be asked.</summary>
-    public void Take(string job, HospitalId hospital, ImmutableArray<ReaderBox> boxes)
+    public void Take(string job, HospitalId hospital, ImmutableArray<WrappedKey> boxes)
     {
         foreach (var waiting in _waiting.Where(one => one.Wanted.Job == job && one.Awaited.Remove(hospital)).ToArray())
         {
-            waiting.Boxes.AddRange(boxes.Where(box => box.Reader == waiting.Wanted.Reader).Take(1));
+            waiting.Boxes.AddRange(boxes.Where(wrappedKey => wrappedKey.Reader == waiting.Wanted.Reader).Take(1));
             if (waiting.Awaited.Count == 0)
                 Answer(waiting.Asker);
         }
@@ -45,9 +45,9 @@ internal sealed class ReleaseRelay(ReactionBuilder effects)
             return;
         _waiting.Remove(waiting);
         effects.CancelTimer(new Due(asker));
-        effects.Send(asker, new SchedulerProtocol.Boxes([.. waiting.Boxes]));
+        effects.Send(asker, new SchedulerProtocol.WrappedKeys([.. waiting.Boxes]));
     }
 
     private sealed record Waiting(
-        SchedulerProtocol.BoxesWanted Wanted, Peer Asker, HashSet<HospitalId> Awaited, List<ReaderBox> Boxes);
+        SchedulerProtocol.WrappedKeysRequested Wanted, Peer Asker, HashSet<HospitalId> Awaited, List<WrappedKey> Boxes);
 }

@@ -47,7 +47,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
             case Suspend suspend:
                 OnSuspend(suspend, sender);
                 break;
-            case NewestModelWanted wanted:
+            case NewestModelRequested wanted:
                 if (TryChange(State.DecideNewestModel(wanted.Job, Now), wanted.Job, fix: "", sender))
                     scheduler.Queue.Add(wanted.Job, isNew: false).AskHospitals();
                 break;
@@ -107,7 +107,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
                 Effects.Send(sender, new CommandAccepted(submitted.Job, WasNew: false));
                 break;
             case Decision<SchedulerEvent>.Accepted accepted:
-                var quota = new PersonQuota(State, submit.Job.Author, Now);
+                var quota = new UserQuota(State, submit.Job.Author, Now);
                 if (quota.Check(submitted) is { } exceeded)
                 {
                     Refuse(sender, exceeded);

@@ -37,8 +37,8 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// hospitals have released that model, and then ends as before.</summary>
     public sealed record NewestModelAsked(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
-    /// <summary>A job with noise gets the sum of the hospitals' public numbers of patients. The journal keeps it, so
-    /// that a restart or a changed policy does not change the job.</summary>
+    /// <summary>A job with differential privacy gets the sum of the hospitals' public numbers of patients. The journal
+    /// keeps it, so that a restart or a changed policy does not change the job.</summary>
     public sealed record PatientsAdded(DateTimeOffset At, string Job, long NominalPatients) : SchedulerEvent(At);
 
     /// <summary>Rounds do not invite this hospital until an operator resumes it.</summary>
@@ -64,7 +64,7 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     public sealed record LedgersWitnessed(DateTimeOffset At, ImmutableArray<SignedLedgerHead> Ledgers)
         : SchedulerEvent(At);
 
-    /// <summary>Hospitals have signed newer heads of their books of studies and release records.</summary>
+    /// <summary>Hospitals have signed newer heads of their study log and release records.</summary>
     public sealed record RecordsWitnessed(DateTimeOffset At, ImmutableArray<RecordHead> Heads) : SchedulerEvent(At);
 
     /// <summary>A hospital of the job's study has said that its officer sees each result first.</summary>

@@ -31,7 +31,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     /// <summary>The most jobs that run at the same time. Each holds a sum in the hub's memory, and its patients in
     /// each hospital's. Paused and waiting jobs do not count.</summary>
-    public const int MostRunning = 32;
+    public const int MaxRunning = 32;
 
     private readonly HashSet<HospitalId> _owingLedgers = [];
     private long _children;
@@ -92,8 +92,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case WitnessProtocol.HeadsRemembered answer:
                 Witnesses.OnRemembered(answer);
                 break;
-            case WitnessRelay.Look:
-                Witnesses.OnLook();
+            case WitnessRelay.Tick:
+                Witnesses.OnPoll();
                 break;
             case StudyRelay.Poll:
                 Relay.OnPoll();
@@ -111,7 +111,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case RoundProtocol.Declined declined:
                 Releases.Take(declined.Id.Job, declined.Hospital, []);
                 break;
-            case Signal.Undelivered { Message: ResultProtocol.ReleaseWanted wanted } lost:
+            case Signal.Undelivered { Message: ResultProtocol.ReleaseRequested wanted } lost:
                 Releases.Take(wanted.Id.Job, lost.Hospital, []);
                 break;
             case ReleaseRelay.Due due:
@@ -139,7 +139,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             var launcher = Queue.Add(job.Name, isNew: false);
             // A paused job trains later, and operators want to know how far it is.
             if (job.IsPaused)
-                Effects.Send(launcher.Coordinator, new JobProtocol.RecordsWanted());
+                Effects.Send(launcher.Coordinator, new JobProtocol.RecordsRequested());
         }
         // Hospitals leave each job that a question does not name. So all launchers must exist first.
         foreach (var launcher in Queue.Unfinished)
@@ -173,7 +173,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         if (!_owingLedgers.Remove(answer.Hospital))
             return;
         NominalPatients[answer.Hospital] = answer.NominalPatients;
-        var heads = answer.Heads.Take(LedgerWitness.MostWatched * LedgerWitness.MostScopes);
+        var heads = answer.Heads.Take(LedgerWitness.MaxWatched * LedgerWitness.MaxScopes);
         var news = State.Witness.NewsIn([.. heads], hub.Identity.Roster);
         Witness(news);
         foreach (var launcher in Queue.Unfinished.ToArray())

@@ -34,7 +34,7 @@ public static class SchedulerProtocol
     }
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Studies"/>, once the hospitals were asked.</summary>
-    public sealed record StudiesWanted;
+    public sealed record StudiesRequested;
 
     /// <summary>Scheduler → requester. In the order of their proposal.</summary>
     public sealed record Studies(ImmutableArray<StudyView> All);
@@ -50,7 +50,7 @@ public static class SchedulerProtocol
     }
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Datasets"/>, once the hospitals were asked.</summary>
-    public sealed record CatalogWanted;
+    public sealed record CatalogRequested;
 
     /// <summary>Scheduler → requester.</summary>
     /// <param name="Silent">The hospitals that have not listed their datasets since the hub's start.</param>
@@ -62,8 +62,8 @@ public static class SchedulerProtocol
     /// <param name="Member">A person or a hospital.</param>
     public abstract record FileRequest(string Study, string Member);
 
-    /// <summary>Researcher → scheduler. Answered by <see cref="BlobProtocol.Lacking"/>.</summary>
-    public sealed record LackingFilesWanted(string Study, string Member) : FileRequest(Study, Member);
+    /// <summary>Researcher → scheduler. Answered by <see cref="BlobProtocol.MissingBlobs"/>.</summary>
+    public sealed record MissingFilesRequested(string Study, string Member) : FileRequest(Study, Member);
 
     /// <summary>Researcher → scheduler. Stores a file that a job of the study names. Answered like
     /// <see cref="BlobProtocol.PutFile"/>.</summary>
@@ -72,7 +72,7 @@ public static class SchedulerProtocol
         : FileRequest(Study, Member);
 
     /// <summary>Researcher or hospital → scheduler. Answered like <see cref="BlobProtocol.GetPart"/>.</summary>
-    public sealed record FilePartWanted(string Study, string Member, Digest Sha256, int Part)
+    public sealed record FilePartRequested(string Study, string Member, Digest Sha256, int Part)
         : FileRequest(Study, Member);
 
     /// <summary>
@@ -113,7 +113,7 @@ public static class SchedulerProtocol
     public sealed record NoScheduler(bool IsBeginning);
 
     /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
-    public sealed record ViewWanted;
+    public sealed record ViewRequested;
 
     /// <summary>Scheduler → requester. The current state of all jobs and hospitals.</summary>
     public sealed record View(ImmutableArray<JobView> Jobs, ImmutableArray<HospitalView> Hospitals)
@@ -146,26 +146,26 @@ public static class SchedulerProtocol
     public sealed record Ask(string Job, IWireMessage Question) : IJobCommand;
 
     /// <summary>Researcher → scheduler. Asks for a large payload of a job's result. The blob store answers.</summary>
-    public sealed record BlobWanted(Digest Name);
+    public sealed record BlobRequested(Digest Name);
 
     /// <summary>Researcher → scheduler. Lets the hospitals release the newest model of a job that has ended without a
     /// result. Answered like <see cref="Submit"/>, before they have done so.</summary>
-    public sealed record NewestModelWanted(string Job) : IJobCommand;
+    public sealed record NewestModelRequested(string Job) : IJobCommand;
 
     /// <summary>Researcher → scheduler. Asks the hospitals to encrypt the key of a released result to her new key.
-    /// Answered by <see cref="Boxes"/>.</summary>
+    /// Answered by <see cref="WrappedKeys"/>.</summary>
     /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
-    /// <param name="Reader">As <see cref="ReaderBox.Reader"/>.</param>
-    public sealed record BoxesWanted(string Job, Digest Result, Digest Reader) : IJobCommand;
+    /// <param name="Reader">As <see cref="WrappedKey.Reader"/>.</param>
+    public sealed record WrappedKeysRequested(string Job, Digest Result, Digest Reader) : IJobCommand;
 
-    /// <summary>Scheduler → researcher. One box from each hospital that has sent one.</summary>
-    public sealed record Boxes(ImmutableArray<ReaderBox> All);
+    /// <summary>Scheduler → researcher. One wrapped key from each hospital that has sent one.</summary>
+    public sealed record WrappedKeys(ImmutableArray<WrappedKey> All);
 
     /// <summary>
     /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.
     /// Answered by <see cref="Audited"/> or <see cref="CommandRefused"/>.
     /// </summary>
-    public sealed record AuditWanted(string Job) : IJobCommand;
+    public sealed record AuditRequested(string Job) : IJobCommand;
 
     /// <summary>Audit → requester. Every event follows from the events before it.</summary>
     /// <param name="Links">The links of the <see cref="AuditChain"/>: index r holds the link of round r.</param>
@@ -176,12 +176,12 @@ public static class SchedulerProtocol
     /// </summary>
     public sealed record WhenEnded;
 
-    /// <summary>Anyone → scheduler. Answered by <see cref="News"/> as soon as this job has ended. While it goes on, the
-    /// answer comes within a moment, so that the asker can show its progress.</summary>
-    public sealed record NewsWanted(string Job) : IJobCommand;
+    /// <summary>Anyone → scheduler. Answered by <see cref="JobUpdates"/> as soon as this job has ended. While it goes
+    /// on, the answer comes within a moment, so that the asker can show its progress.</summary>
+    public sealed record UpdatesRequested(string Job) : IJobCommand;
 
     /// <summary>Scheduler → requester. It is time to look at the job again.</summary>
-    public sealed record News;
+    public sealed record JobUpdates;
 
     /// <summary>Anyone → scheduler. From now on, the sender gets a copy of each report of a running job's coordinator,
     /// each <see cref="Stalled"/>, and each <see cref="SchedulerEvent.JobEnded"/>. It replaces an earlier follower.

@@ -25,16 +25,16 @@ internal sealed class SchedulerQueries(SchedulerMachine scheduler)
             case WhenEnded:
                 scheduler.Queue.NotifyWhenAllEnded(sender);
                 break;
-            case NewsWanted wanted:
+            case UpdatesRequested wanted:
                 scheduler.Queue.NotifyOfNews(wanted.Job, sender);
                 break;
-            case StudiesWanted:
+            case StudiesRequested:
                 scheduler.Relay.ShowStudies(sender);
                 break;
-            case CatalogWanted:
+            case CatalogRequested:
                 scheduler.Relay.ShowDatasets(sender);
                 break;
-            case ViewWanted:
+            case ViewRequested:
                 Effects.Send(sender, Describe());
                 break;
             case Ask ask when scheduler.Queue.Find(ask.Job) is { } launcher:
@@ -43,13 +43,13 @@ internal sealed class SchedulerQueries(SchedulerMachine scheduler)
             case Ask ask:
                 AskJournal(ask.Job, ask.Question, sender);
                 break;
-            case BlobWanted wanted:
+            case BlobRequested wanted:
                 Effects.Forward(Peer.Blobs, new BlobProtocol.Get(wanted.Name), sender);
                 break;
-            case BoxesWanted wanted:
+            case WrappedKeysRequested wanted:
                 scheduler.Releases.Ask(wanted, State.Find(wanted.Job)!.Signers, sender);
                 break;
-            case AuditWanted wanted:
+            case AuditRequested wanted:
                 Effects.Add(new SchedulerMachine.StartAudit(scheduler.NameChild("audit"), wanted.Job, sender));
                 break;
         }

@@ -84,7 +84,7 @@ public sealed record SchedulerState
     /// <summary>The newest heads of the hospitals' privacy ledgers, from all jobs.</summary>
     public LedgerWitness Witness { get; private init; } = LedgerWitness.Empty;
 
-    /// <summary>The heads of the hospitals' books of studies and release records.</summary>
+    /// <summary>The heads of the hospitals' study log and release records.</summary>
     public RecordWitness Records { get; private init; } = RecordWitness.Empty;
 
     /// <summary>The job that ended last; null if none has.</summary>

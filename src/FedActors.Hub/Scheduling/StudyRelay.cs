@@ -23,7 +23,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     // A person gets the answers that have come by then.
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(4);
 
     // A question or its answer can get lost.
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(5);
@@ -62,7 +62,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     }
 
     /// <summary>Each hospital's answer about the job. If it has none, its refusal of the study counts.</summary>
-    public Consent GetConsent(ScheduledJob job)
+    public JobApprovals GetConsent(ScheduledJob job)
     {
         var study = scheduler.State.FindStudy(job.Signed.Study)!;
         var answers = ImmutableDictionary.CreateBuilder<HospitalId, RequestVerdict>();
@@ -75,7 +75,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
                 && FindPartner(hospital).Unknown.Contains(study.Hash))
                 answers[hospital] = aboutStudy;
         }
-        return new Consent(study.Plan.Hospitals, answers.ToImmutable());
+        return new JobApprovals(study.Plan.Hospitals, answers.ToImmutable());
     }
 
     /// <summary>Asks the hospitals, and then tells a person about the studies.</summary>
@@ -83,7 +83,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     {
         var hospitals = scheduler.State.Studies.SelectMany(study => study.Plan.Hospitals).Distinct().Where(IsAttached);
         var awaited = hospitals.ToDictionary(hospital => hospital, hospital => Ask(hospital).Asked);
-        AddWaiting(new WaitingPerson(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: false));
+        AddWaiting(new WaitingPerson(asker, scheduler.Now + MaxWait, awaited, WantsDatasets: false));
     }
 
     /// <summary>Asks the hospitals, and then tells a person about the datasets.</summary>
@@ -91,8 +91,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     {
         var awaited = Hospitals.Members.Where(IsAttached).ToDictionary(hospital => hospital, _ => 0L);
         foreach (var hospital in awaited.Keys)
-            Effects.Tell(hospital, new DatasetsWanted());
-        AddWaiting(new WaitingPerson(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: true));
+            Effects.Tell(hospital, new DatasetsRequested());
+        AddWaiting(new WaitingPerson(asker, scheduler.Now + MaxWait, awaited, WantsDatasets: true));
     }
 
     public void OnAnswered(Answered answered)
@@ -196,7 +196,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         var partner = FindPartner(hospital);
         partner.Asked = ++_questions;
         partner.AwaitedSince = scheduler.Now;
-        Effects.Tell(hospital, new AnswersWanted(partner.Asked, [.. ListRequests(hospital).Keys]));
+        Effects.Tell(hospital, new AnswersRequested(partner.Asked, [.. ListRequests(hospital).Keys]));
         return partner;
     }
 
@@ -318,7 +318,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
         public void Remember(RequestVerdict answer, bool isKept)
         {
-            Answers[answer.Request] = answer with { Reason = PeerText.Safe(answer.Reason) };
+            Answers[answer.Request] = answer with { Reason = UntrustedText.Safe(answer.Reason) };
             if (isKept)
                 Unknown.Remove(answer.Request);
         }

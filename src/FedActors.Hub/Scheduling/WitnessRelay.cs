@@ -13,18 +13,18 @@ namespace FedActors.Hub.Scheduling;
 internal sealed class WitnessRelay(SchedulerMachine scheduler)
 {
     /// <summary>The timer's message.</summary>
-    public sealed record Look;
+    public sealed record Tick;
 
     // A question or its answer can get lost. And a node that has started waits this long for a silent witness.
-    private const int LooksForAnswer = 8;
+    private const int PollsForAnswer = 8;
 
     // An announcement can get lost too.
-    private const int LooksBetweenQuestions = 40;
+    private const int PollsBetweenRequests = 40;
 
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly Dictionary<HospitalId, Partner> _partners = [];
-    private long _looks;
+    private long _polls;
 
     private IHospitalView Hospitals => scheduler.Hub.Hospitals;
 
@@ -33,7 +33,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     /// <summary>A hospital that has not attached yet finds its question waiting.</summary>
     public void Begin()
     {
-        scheduler.Effects.Repeat(new Look(), LookInterval);
+        scheduler.Effects.Repeat(new Tick(), PollInterval);
         foreach (var hospital in Hospitals.Members)
             Show(hospital);
     }
@@ -44,15 +44,15 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         var partner = FindPartner(answer.Hospital);
         partner.Unread = answer;
         NoteDecisions(partner, answer);
-        if (partner.ReadAt == _looks)
+        if (partner.ReadAt == _polls)
             return;
         Read(partner, answer);
         ShowIfDue(answer.Hospital);
     }
 
-    public void OnLook()
+    public void OnPoll()
     {
-        _looks++;
+        _polls++;
         foreach (var partner in _partners.Values.ToArray())
         {
             if (partner.Unread is { } answer)
@@ -75,13 +75,13 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     private void Read(Partner partner, HeadsRemembered answer)
     {
         partner.Unread = null;
-        partner.ReadAt = _looks;
+        partner.ReadAt = _polls;
         partner.IsAsked = false;
         var hasStarted = answer.Waiting != default && answer.Waiting != partner.Run;
         if (hasStarted)
         {
             partner.Run = answer.Waiting;
-            partner.StartedAt = _looks;
+            partner.StartedAt = _polls;
         }
         partner.IsWaiting = answer.Waiting != default;
 
@@ -105,7 +105,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     private void ShowIfDue(HospitalId hospital)
     {
         var partner = FindPartner(hospital);
-        var isOverdue = _looks - partner.ShownAt >= (partner.IsAsked ? LooksForAnswer : LooksBetweenQuestions);
+        var isOverdue = _polls - partner.ShownAt >= (partner.IsAsked ? PollsForAnswer : PollsBetweenRequests);
         if (!IsAttached(hospital))
             return;
         if (isOverdue || partner.LacksNews || MayGoOn(partner))
@@ -119,7 +119,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         partner.IsWaiting &= !isComplete;
         partner.IsAsked = true;
         partner.LacksNews = false;
-        partner.ShownAt = _looks;
+        partner.ShownAt = _polls;
         var heads = ListShown(hospital).SelectMany(Witness.Of);
         scheduler.Effects.Tell(hospital, new HeadsShown(isComplete ? partner.Run : default, [.. heads]));
     }
@@ -130,7 +130,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         if (!partner.IsWaiting)
             return false;
         var haveSpoken = Hospitals.Members.Where(IsAttached).All(other => FindPartner(other).ReadAt is not null);
-        return haveSpoken || _looks - partner.StartedAt >= LooksForAnswer;
+        return haveSpoken || _polls - partner.StartedAt >= PollsForAnswer;
     }
 
     private IEnumerable<HospitalId> ListShown(HospitalId hospital) =>
@@ -149,7 +149,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         /// <summary>Null if the hospital has said nothing to this scheduler.</summary>
         public long? ReadAt { get; set; }
 
-        public long ShownAt { get; set; } = -LooksBetweenQuestions;
+        public long ShownAt { get; set; } = -PollsBetweenRequests;
 
         public bool IsAsked { get; set; }
 

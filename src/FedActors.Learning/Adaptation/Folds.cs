@@ -27,10 +27,10 @@ public static class Folds
         var shuffled = new SplitMix64(Seed).Permutation(rowsOfPatients.Length).Select(at => rowsOfPatients[at]);
 
         var foldOfRow = new int[rows.Length];
-        foreach (var (place, own) in shuffled.OrderBy(ChooseStratum).Index())
+        foreach (var (index, own) in shuffled.OrderBy(ChooseStratum).Index())
         {
             foreach (var row in own)
-                foldOfRow[row] = place % Count;
+                foldOfRow[row] = index % Count;
         }
         return [.. Enumerable.Range(0, Count).Select(fold => new Fold(
             Array.FindAll(rows, row => foldOfRow[row] != fold), Array.FindAll(rows, row => foldOfRow[row] == fold)))];

@@ -35,7 +35,7 @@ internal sealed class HeadFit(ModelPlan head)
 
     // The squared length of the last step, in standard errors.
     private const double Tolerance = 1e-6;
-    private const int MostSteps = 200;
+    private const int MaxSteps = 200;
 
     // A cross-validation with few events cannot show the use of a correction. So recalibration alone has a small prior
     // weight. The losses are noisy themselves, so they count half.
@@ -153,18 +153,18 @@ internal sealed class HeadFit(ModelPlan head)
         var penalties = Enumerable.Repeat(penalty, design.Features).ToArray();
         penalties.AsSpan(0, Intercepts).Fill(head.Outcome == OutcomeKind.Real ? 0 : InterceptPenalty);
         var objective = new Objective(start.Length, likelihood.Shape, likelihood.Penalise(new Ridge(penalties)));
-        var minimiser = new Minimiser(objective, MostSteps);
+        var minimiser = new Minimiser(objective, MaxSteps);
 
         var origin = Scale(start, scales);
         var point = new double[start.Length];
-        var search = Search.Begin(new double[start.Length]);
-        while (search is { Status: FitStatus.Running, Decrement: > Tolerance })
+        var minimiserState = MinimiserState.Begin(new double[start.Length]);
+        while (minimiserState is { Status: FitStatus.Running, Decrement: > Tolerance })
         {
-            TensorPrimitives.Add<double>(origin, search.Propose(), point);
+            TensorPrimitives.Add<double>(origin, minimiserState.Propose(), point);
             var sums = likelihood.Differentiate(rows, point);
-            search = minimiser.Advance(search, double.IsFinite(sums.Loss) ? sums : null);
+            minimiserState = minimiser.Advance(minimiserState, double.IsFinite(sums.Loss) ? sums : null);
         }
-        TensorPrimitives.Add<double>(origin, search.Point, point);
+        TensorPrimitives.Add<double>(origin, minimiserState.Point, point);
         return Unscale(point, scales);
     }
 
@@ -199,13 +199,13 @@ internal sealed class HeadFit(ModelPlan head)
         {
             for (var row = 0; row < values.Length; row++)
                 values[row] = design.Row(row)[column];
-            var least = values.Min();
-            var most = values.Max();
-            scales.Centres[column] = least == most ? least : values.Average();
-            if (least == most)
+            var min = values.Min();
+            var max = values.Max();
+            scales.Centres[column] = min == max ? min : values.Average();
+            if (min == max)
                 continue;
-            var hasTwoValues = Array.TrueForAll(values, value => value == least || value == most);
-            scales.Scales[column] = hasTwoValues ? most - least : Math.Sqrt(MeasureVariance(values));
+            var hasTwoValues = Array.TrueForAll(values, value => value == min || value == max);
+            scales.Scales[column] = hasTwoValues ? max - min : Math.Sqrt(MeasureVariance(values));
         }
         return scales;
     }

@@ -9,5 +9,5 @@ namespace FedActors.Learning.Algorithms;
 public sealed record DpAuto() : TrainingAlgorithm(Rounds: 100)
 {
     /// <summary>It takes at least so many steps, unless the job allows fewer rounds.</summary>
-    public const int FewestSteps = 20;
+    public const int MinSteps = 20;
 }

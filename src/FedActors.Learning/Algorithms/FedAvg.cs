@@ -48,7 +48,7 @@ public record FedAvg : LocalSgd
 
     public sealed override int? Batch => BatchSize;
 
-    /// <summary>The algorithm with its defaults for a PyTorch network without noise.</summary>
+    /// <summary>The algorithm with its defaults for a PyTorch network without differential privacy.</summary>
     public FedAvg WithNetworkDefaults() => this with { Rounds = DefaultNetworkRounds, BatchSize = DefaultBatchSize };
 
     /// <summary>The rows that pass through a network in one round, at a hospital with so many rows.</summary>

@@ -6,18 +6,18 @@ namespace FedActors.Learning.Algorithms;
 /// <summary>FedAvg with a server optimiser, which the mean update drives: Reddi et al., ICLR 2021.</summary>
 public abstract record FedOpt : FedAvg
 {
-    private readonly double _usualRate;
+    private readonly double _defaultRate;
 
-    private protected FedOpt(double usualRate)
+    private protected FedOpt(double defaultRate)
     {
-        _usualRate = usualRate;
-        ServerRate = usualRate;
+        _defaultRate = defaultRate;
+        ServerRate = defaultRate;
     }
 
     [Setting("Size of the global step, above 0. auto stands for the default.", Minimum = 1e-9, Maximum = 1e6,
         Word = "auto")]
     [Caption("Learning rate of the global step")]
-    public double? ServerLearningRate { get => ServerRate; init => ServerRate = value ?? _usualRate; }
+    public double? ServerLearningRate { get => ServerRate; init => ServerRate = value ?? _defaultRate; }
 
     private protected double ServerRate { get; private init; }
 }
@@ -25,7 +25,7 @@ public abstract record FedOpt : FedAvg
 /// <summary>FedAvgM: Hsu, Qi, Brown, arXiv:1909.06335.</summary>
 [Setting("As fedavg, with momentum for the mean update.")]
 [Caption("federated averaging with momentum")]
-public sealed record FedAvgM() : FedOpt(usualRate: 1)
+public sealed record FedAvgM() : FedOpt(defaultRate: 1)
 {
     [Setting("Weight of earlier steps in the next one, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
     [Caption("Momentum")]
@@ -35,7 +35,7 @@ public sealed record FedAvgM() : FedOpt(usualRate: 1)
 }
 
 /// <summary>The server's rate alone sets the length of an adaptive step, so its default is small.</summary>
-public abstract record AdaptiveFedOpt() : FedOpt(usualRate: 0.1)
+public abstract record AdaptiveFedOpt() : FedOpt(defaultRate: 0.1)
 {
     [Setting("Degree of adaptivity, above 0. A smaller one reacts more to the size of each coordinate.",
         Minimum = 1e-12, Maximum = 1e6)]

@@ -22,23 +22,23 @@ internal static class FinalPredictions
     /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
     public static Predictor CreatePredictor(TrainingJob job, GlobalModel weights, bool usesHeldOut)
     {
-        return (patients, stop) =>
+        return (patients, cancellationToken) =>
         {
             var tested = usesHeldOut ? patients.Test : patients.Train;
             if (tested.Usable(job.Model.Design).Count == 0)
                 return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
-            return GetAsync(patients, job, weights, stop);
+            return GetAsync(patients, job, weights, cancellationToken);
         };
     }
 
     /// <summary>Null if the model has diverged. The job then ends with a warning, and keeps its model.</summary>
     public static async ValueTask<Predictions?> GetAsync(
-        JobPatients patients, TrainingJob job, GlobalModel weights, CancellationToken stop)
+        JobPatients patients, TrainingJob job, GlobalModel weights, CancellationToken cancellationToken)
     {
         Known.TryGetValue(patients, out var known);
         if (known?.Job == job.Hash && known.Weights == weights.Hash)
             return known.Rows;
-        var rows = await PredictAsync(patients.Trainer, job, weights, stop);
+        var rows = await PredictAsync(patients.Trainer, job, weights, cancellationToken);
         if (rows is not null && job.Model.IsBuiltIn)
             rows = rows with { TableRows = ListTested(patients, job).Rows };
         Known.AddOrUpdate(patients, new Predicted(job.Hash, weights.Hash, rows));
@@ -48,7 +48,7 @@ internal static class FinalPredictions
     }
 
     /// <summary>Warns if a test has fewer patients than the first sum has counted.</summary>
-    public static JobResult WarnOfUntested(JobResult result, State state, double counted)
+    public static JobResult WarnOfUntested(JobResult result, AnalysisState state, double counted)
     {
         if (result.Metrics is null || state.Find<EvaluationSums>() is not { } sums || sums.Patients >= counted)
             return result;
@@ -57,20 +57,20 @@ internal static class FinalPredictions
     }
 
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
-    private static Records ListTested(JobPatients patients, TrainingJob job)
+    private static PatientRecords ListTested(JobPatients patients, TrainingJob job)
     {
         var heldOut = patients.Test.Usable(job.Model.Design, onlyLearnable: true);
         return heldOut.Count > 0 ? heldOut : patients.Train.Usable(job.Model.Design, onlyLearnable: true);
     }
 
     private static async ValueTask<Predictions?> PredictAsync(
-        ITrainer trainer, TrainingJob job, GlobalModel weights, CancellationToken stop)
+        ITrainer trainer, TrainingJob job, GlobalModel weights, CancellationToken cancellationToken)
     {
         try
         {
-            if ((await trainer.PrepareAsync(job, stop)).Fault is { } fault)
+            if ((await trainer.PrepareAsync(job, cancellationToken)).Fault is { } fault)
                 throw new FaultException(fault);
-            var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), stop);
+            var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), cancellationToken);
             return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
         }
         catch (FaultException e) when (e is not HospitalFailedException)

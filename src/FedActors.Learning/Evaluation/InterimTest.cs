@@ -28,22 +28,24 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
 
     public ValueTask<Readiness> PrepareAsync(IJobData data) => ((ITrainingData)data).Trainer.PrepareAsync(job, default);
 
-    public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
-        AnswerAsync(patients.Trainer, answer, stop);
+    public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken) =>
+        AnswerAsync(patients.Trainer, answer, cancellationToken);
 
-    public async ValueTask AnswerAsync(ITrainer trainer, Memory<double> answer, CancellationToken stop)
+    public async ValueTask AnswerAsync(ITrainer trainer, Memory<double> answer, CancellationToken cancellationToken)
     {
         var model = weights.As(job.Model.Layout).ParameterBytes();
         try
         {
             // The test patients must have no say in the choice of a model.
-            var rows = job.Evaluation.Selects ? trainer.ValidateAsync(model, stop) : trainer.PredictAsync(model, stop);
+            var rows = job.Evaluation.Selects
+                ? trainer.ValidateAsync(model, cancellationToken)
+                : trainer.PredictAsync(model, cancellationToken);
             Count(await rows, answer.Span);
         }
         // A model that gives no numbers must not end a long training.
         catch (FaultException e) when (e is not HospitalFailedException)
         {
-            answer.Span.Fill(WideNumbers.Withheld);
+            answer.Span.Fill(MultiWordEncoding.Withheld);
             answer.Span[FailuresAt] = 1;
         }
     }
@@ -67,6 +69,6 @@ internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITable
         Metrics? metrics = null;
         if (_evaluator is not null && totals[PatientsAt] >= job.Evaluation.MinimumPatients)
             metrics = _evaluator.ReadInterim(totals[TallyAt..]) with { Hospitals = hospitals };
-        return Metrics.AddOwn(metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.FewestTested);
+        return Metrics.AddOwn(metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.MinTested);
     }
 }

@@ -2,7 +2,8 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Learning.Evaluation;
 
-/// <summary>The finding of <see cref="CountWithNoise"/>. Its counts need not be whole or positive.</summary>
+/// <summary>The state part that is written by <see cref="NoisyCountStage"/>. Its counts need not be whole or
+/// positive.</summary>
 /// <param name="Training">The training patients.</param>
 /// <param name="Noise">The standard deviation of each count.</param>
 /// <param name="NoiseOfPart">The same for a sum that takes one part of the budget.</param>
@@ -35,10 +36,10 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
     }
 
     /// <summary>The training patients in a sum. Nominal numbers matter only if hospitals are missing.</summary>
-    public double CountIn(OpenSum sum) => Patients * sum.Decoded.TotalWeight / Weight;
+    public double CountIn(DecryptedSum sum) => Patients * sum.Decoded.TotalWeight / Weight;
 
     /// <summary>The means over the training patients.</summary>
-    public NoisyMeans Divide(OpenSum sum)
+    public NoisyMeans Divide(DecryptedSum sum)
     {
         var patients = CountIn(sum);
         return new NoisyMeans([.. sum.Totals.Select(total => total / patients)], sum.Noise / patients);

@@ -16,7 +16,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
     public const int UsedAt = 0, HeldOutAt = 1, RowsAt = 2, EventRowsAt = 3;
 
     // Nobody reads a longer table.
-    public const int MostInputs = 100;
+    public const int MaxInputs = 100;
 
     private const int FilledAt = 4;
 
@@ -29,18 +29,18 @@ internal sealed class PatientTableQuestion : ITableQuestion
         _isOfScript = decided.Model.IsScript;
         HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         Table = new TableCounts(ListColumns(), by: null);
-        Filled = new FilledValues(decided.Model);
+        Filled = new FilledValueCounts(decided.Model);
     }
 
-    /// <summary>Its counts follow the tally. Its first column is the outcome, or the time of survival.</summary>
+    /// <summary>Its counts follow the sum vector. Its first column is the outcome, or the time of survival.</summary>
     public TableCounts Table { get; }
 
-    /// <summary>Their counts are the last ones of the tally.</summary>
-    public FilledValues Filled { get; }
+    /// <summary>Their counts are the last ones of the sum vector.</summary>
+    public FilledValueCounts Filled { get; }
 
     public bool HasEvents { get; }
 
-    public int InputsLeftOut => Math.Max(0, _design.Columns.Length - MostInputs);
+    public int InputsLeftOut => Math.Max(0, _design.Columns.Length - MaxInputs);
 
     public int Length => CreateTally().Length + Table.Length;
 
@@ -49,53 +49,53 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     /// <summary>The most <see cref="Length"/>. If sums remove inputs, later ones with more values enter the table.
     /// </summary>
-    public static long MeasureLongest(TrainingJob job)
+    public static long MeasureMaxLengths(TrainingJob job)
     {
-        var later = job.Model.IsScript ? [] : job.Model.Design.Columns.Skip(MostInputs);
+        var later = job.Model.IsScript ? [] : job.Model.Design.Columns.Skip(MaxInputs);
         var ofLater = later.Sum(input => input.Values.Length + 1L + MomentSums.Length);
         return new PatientTableQuestion(job).Length + ofLater;
     }
 
-    public Tally CreateTally() => Tally.Create(FilledAt + Filled.Length, reals: 2);
+    public SumVector CreateTally() => SumVector.Create(FilledAt + Filled.Length, reals: 2);
 
     /// <summary>Of the first column, over rows: the tests of a model count rows too.</summary>
-    public Spread ReadOutcome(Tally tally)
+    public MeanAndSd ReadOutcome(SumVector vector)
     {
         if (Table.Columns.IsEmpty)
-            return new Spread(0, 1);
-        var rows = Math.Max(1, tally.Counts[RowsAt]);
-        var distance = tally.Reals[0] / rows;
-        var squares = Math.Max(0, tally.Reals[1] - rows * distance * distance);
-        return new Spread(Centre + distance, Math.Sqrt(squares / Math.Max(1, rows - 1)));
+            return new MeanAndSd(0, 1);
+        var rows = Math.Max(1, vector.Counts[RowsAt]);
+        var distance = vector.Reals[0] / rows;
+        var squares = Math.Max(0, vector.Reals[1] - rows * distance * distance);
+        return new MeanAndSd(Centre + distance, Math.Sqrt(squares / Math.Max(1, rows - 1)));
     }
 
     public Readiness Check(JobPatients patients) =>
         new(TableRules.FindMissing(ListNeededColumns(), patients.Train.Table), 1);
 
-    public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+    public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
     {
-        var tally = CreateTally();
+        var vector = CreateTally();
         var used = patients.Train.Usable(_design);
         var heldOut = patients.Test.Usable(_design);
-        tally.Counts[UsedAt] = used.Count;
-        tally.Counts[HeldOutAt] = heldOut.Count;
-        tally.Counts[RowsAt] = used.Rows.Length;
+        vector.Counts[UsedAt] = used.Count;
+        vector.Counts[HeldOutAt] = heldOut.Count;
+        vector.Counts[RowsAt] = used.Rows.Length;
         if (HasEvents && used.Table.Find(_design.Target.Name) is { } outcome)
-            tally.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
+            vector.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
         if (Table.Columns is [{ IsCategory: false } first, ..])
-            AddOutcomes(ValueReader.ReadNumbers(used.Table.Find(first.Input.Name)!).Read(used), tally);
-        Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
-        tally.Write(answer.Span);
-        Table.Count(used).CopyTo(answer[tally.Length..]);
+            AddOutcomes(ValueReader.ReadNumbers(used.Table.Find(first.Input.Name)!).Read(used), vector);
+        Filled.Count(PatientRecords.All([used, heldOut]), vector.Counts.AsSpan(^Filled.Length));
+        vector.Write(answer.Span);
+        Table.Count(used).CopyTo(answer[vector.Length..]);
         return ValueTask.CompletedTask;
     }
 
-    private void AddOutcomes(double[] values, Tally tally)
+    private void AddOutcomes(double[] values, SumVector vector)
     {
         foreach (var value in values.Where(double.IsFinite))
         {
-            tally.Reals[0] += value - Centre;
-            tally.Reals[1] += (value - Centre) * (value - Centre);
+            vector.Reals[0] += value - Centre;
+            vector.Reals[1] += (value - Centre) * (value - Centre);
         }
     }
 
@@ -116,7 +116,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
         // Only a script knows what its columns mean.
         if (_isOfScript)
             yield break;
-        foreach (var input in _design.Columns.Take(MostInputs))
+        foreach (var input in _design.Columns.Take(MaxInputs))
             yield return input;
     }
 }

@@ -69,7 +69,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
 
     /// <summary>FA-4150 unless a job's model is that of its file. An officer reads the fault, so it quotes nothing of
     /// the file.</summary>
-    public static Fault? Check(NetworkOutline? found, ModelFacts model)
+    public static Fault? Check(NetworkOutline? found, ModelMetadata model)
     {
         var hasTensors = found?.Layout.Lines.SequenceEqual(model.Layout.Lines) == true;
         if (hasTensors && SettingsJson.Write(found!.Description) == SettingsJson.Write(model.Network!))

@@ -9,7 +9,7 @@ namespace FedActors.Learning.Export;
 
 /// <summary>Adds expressions to an ONNX graph. Each gives the values that <see cref="Binder"/> gives: a category is
 /// the number of its level, and NaN is missing. The binder has checked them.</summary>
-internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableArray<Definition> variables)
+internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableArray<NamedExpression> variables)
 {
     private static readonly Dictionary<string, string> Arithmetic = new()
     {

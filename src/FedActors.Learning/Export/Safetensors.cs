@@ -18,7 +18,7 @@ namespace FedActors.Learning.Export;
 /// <summary>Reads and writes models as safetensors files.</summary>
 public static class Safetensors
 {
-    private const int LongestHeader = 1 << 24;
+    private const int MaxHeaderLength = 1 << 24;
     private const string Metadata = "__metadata__";
     private const string Offsets = "data_offsets";
 
@@ -169,8 +169,8 @@ public static class Safetensors
             Span<byte> length = stackalloc byte[sizeof(ulong)];
             file.ReadExactly(length);
             var text =
-                new byte[checked((int)Math.Min(BinaryPrimitives.ReadUInt64LittleEndian(length), LongestHeader + 1))];
-            if (text.Length > LongestHeader || text.Length > file.Length)
+                new byte[checked((int)Math.Min(BinaryPrimitives.ReadUInt64LittleEndian(length), MaxHeaderLength + 1))];
+            if (text.Length > MaxHeaderLength || text.Length > file.Length)
                 throw new FormatException("This is not a safetensors file.");
             file.ReadExactly(text);
             using var header = JsonDocument.Parse(text, new JsonDocumentOptions { AllowDuplicateProperties = false });

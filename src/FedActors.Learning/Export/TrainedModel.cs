@@ -28,7 +28,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     private const string WeightsFile = "model.safetensors";
 
     // The weights of a larger model, of a network and of a script are only in model.safetensors.
-    private const int MostWeightsInJson = 100_000;
+    private const int MaxWeightsInJson = 100_000;
 
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -51,7 +51,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     public string? Warning { get; init; }
 
     /// <summary>How to derive the target, and a script's inputs, if they are variables.</summary>
-    public KeptVariables Variables { get; init; } = KeptVariables.None;
+    public StoredVariables Variables { get; init; } = StoredVariables.None;
 
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
     public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
@@ -62,7 +62,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
 
-    public ModelFacts Facts => Model.ToFacts();
+    public ModelMetadata Facts => Model.ToFacts();
 
     public ModelDesign Design => Model.Design;
 
@@ -96,7 +96,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         if (Model.IsNetwork)
             file["numbers"] = EnumText.Of(Model.Element);
         if (!Variables.Definitions.IsEmpty)
-            file[KeptVariables.Key] = Variables.ToJson();
+            file[StoredVariables.Key] = Variables.ToJson();
         if (Threshold is { } threshold)
             file["threshold"] = threshold;
         if (Warning is not null)
@@ -128,7 +128,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         json["modelSha256"] = result.ModelSha256;
         // A warning about the test of a model says nothing about its predictions.
         string[] aboutTests = [AnalysisFaults.MetricsTooGood.Code(), AnalysisFaults.NotEvaluated.Code()];
-        var model = Read(() => json, file: "", weights) with { Variables = KeptVariables.Of(result) };
+        var model = Read(() => json, file: "", weights) with { Variables = StoredVariables.Of(result) };
         var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code));
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
@@ -154,7 +154,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 Graph = saved?.Graph ?? default,
                 Threshold = (double?)json["threshold"] ?? model.Design.Target.Share,
                 Warning = (string?)json["warning"],
-                Variables = KeptVariables.Read(json[KeptVariables.Key]),
+                Variables = StoredVariables.Read(json[StoredVariables.Key]),
             };
             var fits = weights.Length == model.Layout.Length && weights.Element == model.Layout.Element;
             return fits ? trained : throw new FormatException();
@@ -170,7 +170,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     }
 
     private static bool HasWeightsInJson(ModelPlan model) =>
-        model.IsBuiltIn && model.Layout.Length <= MostWeightsInJson;
+        model.IsBuiltIn && model.Layout.Length <= MaxWeightsInJson;
 
     private JsonArray ListValues(ModelTensor tensor)
     {
@@ -206,7 +206,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 return column;
             if (column.IsText)
                 return column.With(word => input.Missing.Contains(word) ? null : KnownWord(input, word));
-            var isGap = MissingCodes.FindGaps(column, input.Missing);
+            var isGap = MissingCodes.FindMissingValues(column, input.Missing);
             var numbers = Enumerable.Range(0, table.Rows).Select(row => isGap(row) ? double.NaN : column.Number(row));
             return input.Missing.IsEmpty ? column : new Column(column.Name, [.. numbers]);
         }
@@ -230,7 +230,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a script
     /// can apply this model.</exception>
     /// <param name="network">Computes the answers of a network for some records; null for any other model.</param>
-    public double[] Predict(Table table, Func<Records, double[]>? network = null)
+    public double[] Predict(Table table, Func<PatientRecords, double[]>? network = null)
     {
         var answers = Apply(table, network ?? (records => Compute(ModelCatalog.Create(Model), records)));
         return Model.Outcome switch
@@ -253,7 +253,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         return Array.ConvertAll(scores, score => centre + score);
     }
 
-    private double[] Compute(IModel model, Records records)
+    private double[] Compute(IModel model, PatientRecords records)
     {
         var answers = new double[records.Rows.Length * Model.Layout.Outputs];
         model.Predict(Weights.Parameters, Design.TabulateInputs(records), answers);
@@ -261,7 +261,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     }
 
     // A row that lacks a value of a formula gets NaN.
-    private double[] Apply(Table table, Func<Records, double[]> compute)
+    private double[] Apply(Table table, Func<PatientRecords, double[]> compute)
     {
         if (Model.Kind == ModelKind.Script)
             throw new FaultException(new Fault(
@@ -270,8 +270,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         var images = Model.Network?.Images.Select(image => image.Column) ?? [];
         if (TableRules.FindMissing(Design.Columns.Select(input => input.Name).Concat(images), table) is { } missing)
             throw new FaultException(missing);
-        if (TableRules.FindMismatch(Design.Columns, new TargetPlan(), table) is { } misfit)
-            throw new FaultException(misfit with
+        if (TableRules.FindMismatch(Design.Columns, new TargetPlan(), table) is { } mismatch)
+            throw new FaultException(mismatch with
             {
                 Where = "the new patients",
                 Fix = "If the job's query converts the column, do the same with --query. 'fedactors data describe' "
@@ -280,7 +280,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
         RequireKnownHospitals(table, rows);
-        var records = Design.Matrix.Predictable.Keep(new Records(table, rows, rows));
+        var records = Design.Matrix.Predictable.Keep(new PatientRecords(table, rows, rows));
         var outputs = Model.Layout.Outputs;
         double[] answers = [.. Enumerable.Repeat(double.NaN, table.Rows * outputs)];
         foreach (var (row, own) in records.Rows.Zip(compute(records).Chunk(outputs)))

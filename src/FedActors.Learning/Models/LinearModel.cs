@@ -12,7 +12,7 @@ namespace FedActors.Learning.Models;
 
 /// <summary>A model with one linear score for each output. A Cox model only predicts: it has no gradient steps.
 /// </summary>
-public sealed class LinearModel : CheckedModel
+public sealed class LinearModel : ModelBase
 {
     /// <param name="features">At least 1.</param>
     /// <param name="classes">For <see cref="OutcomeKind.Class"/>: 2 to 1,000.</param>
@@ -41,7 +41,7 @@ public sealed class LinearModel : CheckedModel
         for (var k = 0; k < scratch.Length; k++)
         {
             var bias = HasBiases ? parameters[scratch.Length * Features + k] : 0;
-            scratch[k] = EightLanes.Dot(parameters.Slice(k * Features, Features), inputs) + bias;
+            scratch[k] = DeterministicSum.Dot(parameters.Slice(k * Features, Features), inputs) + bias;
         }
     }
 

@@ -98,7 +98,7 @@ public static class ModelJson
             settings = settings with
             {
                 Tensors = ReadList<string>(description["layout"]) ?? [],
-                Statistics = ReadList<string>(description["statistics"]) ?? ModelPlan.UsualStatistics,
+                Statistics = ReadList<string>(description["statistics"]) ?? ModelPlan.DefaultStatistics,
             };
         return SettingRanges.FindExcess(settings) is { } key
             ? throw new JsonException($"{key} is out of range.")

@@ -103,7 +103,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     public ModelLayout MarkStatistics(ImmutableArray<string> patterns)
     {
         // A plan with more patterns is refused, but its layout may be needed before.
-        var parsed = patterns.Take(NamePattern.MostPatterns).Select(text => new NamePattern(text)).ToList();
+        var parsed = patterns.Take(NamePattern.MaxPatterns).Select(text => new NamePattern(text)).ToList();
         var marked = Tensors.Select(tensor => tensor with { IsStatistic = parsed.Exists(tensor.Matches) });
         return this with { Tensors = [.. marked] };
     }
@@ -112,9 +112,9 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     /// </summary>
     public ImmutableArray<string> NameTensors(ImmutableArray<int> indexes)
     {
-        const int MostNamed = 10;
+        const int MaxNamed = 10;
         var kinds = indexes.Select(index => Tensors[index]).GroupBy(tensor => tensor.IsStatistic);
-        return [.. kinds.SelectMany(kind => kind.Take(MostNamed)).Select(tensor => tensor.Name)];
+        return [.. kinds.SelectMany(kind => kind.Take(MaxNamed)).Select(tensor => tensor.Name)];
     }
 
     /// <summary>The parameters at the start of training. They are uniform, because a normal draw needs a logarithm,

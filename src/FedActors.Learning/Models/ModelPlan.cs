@@ -122,11 +122,11 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public bool IsDecided => IsScript || Design.IsDecided;
 
     /// <summary>The names of BatchNorm's running statistics in PyTorch and in Keras.</summary>
-    public static ImmutableArray<string> UsualStatistics { get; } =
+    public static ImmutableArray<string> DefaultStatistics { get; } =
         ["*running_mean", "*running_var", "*moving_mean*", "*moving_variance*"];
 
     /// <summary>For a script: patterns for the tensors that hold running statistics.</summary>
-    public ImmutableArray<string> Statistics { get; init; } = UsualStatistics;
+    public ImmutableArray<string> Statistics { get; init; } = DefaultStatistics;
 
     /// <summary>Tensors and outcome of the model. They follow from its kind.</summary>
     /// <exception cref="OverflowException">The model is too large.</exception>
@@ -150,11 +150,12 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     /// <summary>The built-in regression of this design.</summary>
     public static ModelPlan PlanRegression(ModelDesign design) =>
-        new ModelPlan(EnumText.Parse<ModelKind>(ModelFacts.NameRegression(design.Target.Kind!.Value)), []).With(design);
+        new ModelPlan(EnumText.Parse<ModelKind>(ModelMetadata.NameRegression(design.Target.Kind!.Value)), [])
+            .With(design);
 
     /// <summary>What the other projects may know of this model.</summary>
     /// <inheritdoc cref="Layout" path="/exception"/>
-    public ModelFacts ToFacts() => new(EnumText.Of(Kind), Design, Outcome, Layout)
+    public ModelMetadata ToFacts() => new(EnumText.Of(Kind), Design, Outcome, Layout)
     {
         Script = IsScript ? new TrainingScript(Run, Settings) : null,
         Network = Network,

@@ -27,5 +27,5 @@ public interface IStartSection : IScriptSection
 public interface IFinishedSection : IScriptSection
 {
     /// <summary>The model as the signed job describes it; null if the job tests an expression.</summary>
-    ModelFacts? ReadModel();
+    ModelMetadata? ReadModel();
 }

@@ -10,7 +10,7 @@ namespace FedActors.Learning.Models;
 public sealed record ModelSettings : IStartSection
 {
     /// <summary>The size of the one hidden layer of a perceptron that lists none.</summary>
-    public const int UsualNeurons = 16;
+    public const int DefaultNeurons = 16;
 
     /// <summary>The Python environment of a job that names none.</summary>
     public const string DefaultEnvironment = "default";
@@ -47,7 +47,7 @@ public sealed record ModelSettings : IStartSection
         + "text. They become plain weighted means. secure-aggregation.range and server optimisers do not apply to "
         + "them.", OnlyFor = "script")]
     [Caption("Tensors with running statistics")]
-    public ImmutableArray<string> Statistics { get; init; } = ModelPlan.UsualStatistics;
+    public ImmutableArray<string> Statistics { get; init; } = ModelPlan.DefaultStatistics;
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
     [Caption("Settings for the script")]
@@ -88,7 +88,7 @@ public sealed record ModelSettings : IStartSection
         var model = new ModelPlan(Kind, []) { Outcome = ModelTraits.Of(Kind).Outcomes[0], Element = Numbers };
         return Kind switch
         {
-            ModelKind.Mlp => model with { Hidden = Hidden ?? [UsualNeurons], Activation = Activation },
+            ModelKind.Mlp => model with { Hidden = Hidden ?? [DefaultNeurons], Activation = Activation },
             ModelKind.Torch => model with
             {
                 Network = RequireNetwork(),

@@ -14,7 +14,7 @@ using FedActors.Tables.Inputs;
 namespace FedActors.Learning.Models;
 
 /// <summary>A network of dense layers.</summary>
-public sealed class MultilayerPerceptron : CheckedModel
+public sealed class MultilayerPerceptron : ModelBase
 {
     // Beyond this score, tanh rounds to 1.
     private const double Saturation = 20;
@@ -113,7 +113,7 @@ public sealed class MultilayerPerceptron : CheckedModel
                 var weights = layer.LocateWeights(i);
                 TensorPrimitives.MultiplyAdd(deltas, before[i], gradient[weights], gradient[weights]);
                 if (l > 0)
-                    hidden[i] = ComputeSlope(hidden[i]) * EightLanes.Dot(parameters[weights], deltas);
+                    hidden[i] = ComputeSlope(hidden[i]) * DeterministicSum.Dot(parameters[weights], deltas);
             }
             Subnormals.Flush(hidden);
         }

@@ -13,7 +13,7 @@ namespace FedActors.Learning.Models;
 public sealed record ScriptSetting(string Key, string Value)
 {
     /// <summary>The largest number of settings in a job.</summary>
-    public const int MostSettings = 64;
+    public const int MaxSettings = 64;
 
     /// <summary>The largest length of a key or a value, in characters.</summary>
     public const int Longest = 64;
@@ -34,7 +34,7 @@ public sealed record ScriptSetting(string Key, string Value)
     /// <summary>Whether a job file can give these entries of <see cref="ModelPlan.Settings"/>.</summary>
     public static bool AreValid(ImmutableArray<string> lines)
     {
-        if (lines.Length > MostSettings)
+        if (lines.Length > MaxSettings)
             return false;
         var settings = lines.Select(Parse).ToList();
         return settings.TrueForAll(setting => setting.HasValidKey && setting.HasValidValue)

@@ -13,22 +13,22 @@ namespace FedActors.Learning.Networks;
 /// <summary>The random numbers of one row in one sum.</summary>
 /// <param name="Place">Its remainder by the size of a block is the row's place.</param>
 /// <param name="Seed">For the network's random operations.</param>
-public readonly record struct RowDraw(ulong Place, UInt128 Seed)
+public readonly record struct RowRandomness(ulong Place, UInt128 Seed)
 {
     /// <summary>From the operating system's generator. A public draw would belong to the row's number, which depends
     /// on other patients.</summary>
-    public static RowDraw CreateSecret()
+    public static RowRandomness CreateSecret()
     {
         Span<ulong> words = stackalloc ulong[3];
         RandomNumberGenerator.Fill(MemoryMarshal.AsBytes(words));
-        return new RowDraw(words[0], new UInt128(words[1], words[2]));
+        return new RowRandomness(words[0], new UInt128(words[1], words[2]));
     }
 }
 
 /// <summary>Computes rows in blocks, and gives their outputs one by one, in the order of the rows.</summary>
 /// <param name="order">Numbers of rows.</param>
 /// <param name="draw">Is called once for each of them.</param>
-internal sealed class BlockStream(NetworkRows rows, float[] weights, int[] order, Func<int, RowDraw> draw)
+internal sealed class BlockStream(NetworkRows rows, float[] weights, int[] order, Func<int, RowRandomness> draw)
 {
     private const int MaxNumbersAhead = 1 << 25;
 
@@ -42,13 +42,13 @@ internal sealed class BlockStream(NetworkRows rows, float[] weights, int[] order
 
     /// <summary>The output of the next row, which is valid until the next call. NaN if its file has become unreadable.
     /// </summary>
-    public async ValueTask<float[]> NextAsync(CancellationToken stop)
+    public async ValueTask<float[]> NextAsync(CancellationToken cancellationToken)
     {
         DrawAhead();
         var next = _ahead.Dequeue();
         // All earlier rows are computed, so this one is the first at its place.
         if (next.Output is null)
-            await ComputeBlockAsync(stop);
+            await ComputeBlockAsync(cancellationToken);
         if (!next.IsReadable)
             Array.Fill(next.Output!, float.NaN);
         _spare.Push(next.Output!);
@@ -67,21 +67,21 @@ internal sealed class BlockStream(NetworkRows rows, float[] weights, int[] order
         }
     }
 
-    private async ValueTask ComputeBlockAsync(CancellationToken stop)
+    private async ValueTask ComputeBlockAsync(CancellationToken cancellationToken)
     {
         var outputs = new float[_waiting.Length][];
         Array.Fill(outputs, _discarded);
         Array.Clear(_block.Values);
         Array.Clear(_block.Seeds);
-        for (var place = 0; place < _waiting.Length; place++)
+        for (var index = 0; index < _waiting.Length; index++)
         {
-            if (!_waiting[place].TryDequeue(out var entry))
+            if (!_waiting[index].TryDequeue(out var entry))
                 continue;
-            _block.Seeds[place] = entry.Seed;
-            entry.IsReadable = await rows.WriteAsync(entry.Row, _block.GetRow(place), stop);
-            outputs[place] = entry.Output = _spare.TryPop(out var spare) ? spare : new float[rows.OutputLength];
+            _block.Seeds[index] = entry.Seed;
+            entry.IsReadable = await rows.WriteAsync(entry.Row, _block.GetRow(index), cancellationToken);
+            outputs[index] = entry.Output = _spare.TryPop(out var spare) ? spare : new float[rows.OutputLength];
         }
-        await rows.Runner.ComputeAsync(rows.Pass, weights, _block, outputs, stop);
+        await rows.Runner.ComputeAsync(rows.Pass, weights, _block, outputs, cancellationToken);
     }
 
     private sealed record Entry(int Row, UInt128 Seed)

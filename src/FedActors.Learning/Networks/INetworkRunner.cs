@@ -19,20 +19,22 @@ public enum NetworkPass
 public interface INetworkRunner : IAsyncDisposable
 {
     /// <summary>Checks the network with made-up rows, unless that has happened.</summary>
-    ValueTask<RunnerShapes> StartAsync(CancellationToken stop);
+    ValueTask<RunnerShapes> StartAsync(CancellationToken cancellationToken);
 
     /// <summary>The numbers that stand for a file in a row; null if it cannot be read. Do not change them.</summary>
     /// <param name="file">An index of <see cref="NetworkDescription.Files"/>.</param>
     /// <param name="name">As the table has it.</param>
-    ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken stop);
+    ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken);
 
     /// <param name="block">Has <see cref="RunnerShapes.BlockSize"/> rows.</param>
     /// <param name="outputs">Receives the numbers of each row.</param>
-    ValueTask ComputeAsync(NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken stop);
+    ValueTask ComputeAsync(
+        NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken);
 
     /// <summary>Takes one step for each batch with a new optimiser, and changes the weights in place.</summary>
     ValueTask<BatchLoss> TrainAsync(
-        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop);
+        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
+        CancellationToken cancellationToken);
 }
 
 /// <summary>What follows from the shapes of a network, whatever the patients are.</summary>
@@ -57,7 +59,7 @@ public sealed class RowBlock(int rows, int rowLength)
     public float[] Values { get; } = new float[checked(rows * rowLength)];
 
     /// <summary>A part of the <see cref="Values"/>.</summary>
-    public Memory<float> GetRow(int place) => Values.AsMemory(place * rowLength, rowLength);
+    public Memory<float> GetRow(int index) => Values.AsMemory(index * rowLength, rowLength);
 }
 
 /// <summary>The optimizer that a runner creates for one round.</summary>

@@ -12,9 +12,9 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Networks;
 
-/// <summary>Trains and applies a PyTorch network without noise, through its runner.</summary>
+/// <summary>Trains and applies a PyTorch network without differential privacy, through its runner.</summary>
 /// <param name="model">With its inputs decided.</param>
-public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
+public sealed class NetworkModel(INetworkRunner runner, ModelMetadata model)
 {
     private const string Where = "the hospital's query";
 
@@ -23,7 +23,8 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
     /// <summary>Reads the files of some rows. An unreadable one becomes a missing value, so it costs only its row.
     /// </summary>
     /// <returns>The same table if all are readable.</returns>
-    public async ValueTask<Table> RemoveUnreadableAsync(Table table, IEnumerable<int> rows, CancellationToken stop)
+    public async ValueTask<Table> RemoveUnreadableAsync(
+        Table table, IEnumerable<int> rows, CancellationToken cancellationToken)
     {
         foreach (var (file, image) in Network.Files.Index())
         {
@@ -32,7 +33,7 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
             var unreadable = new HashSet<string>();
             foreach (var name in rows.Select(column.Text).OfType<string>())
             {
-                if (await runner.ReadAsync(file, name, stop) is null)
+                if (await runner.ReadAsync(file, name, cancellationToken) is null)
                     unreadable.Add(name);
             }
             if (unreadable.Count > 0)
@@ -44,22 +45,23 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
     /// <summary>For each record: its probabilities, also of each pixel, or its number in the units of the model. They
     /// are NaN if a file is unreadable, or an output is not finite. The records need no target.</summary>
     public async IAsyncEnumerable<double[]> PredictAsync(
-        float[] weights, Records records, [EnumeratorCancellation] CancellationToken stop)
+        float[] weights, PatientRecords records, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var rows = await OpenAsync(NetworkPass.Prediction, records, stop);
+        var rows = await OpenAsync(NetworkPass.Prediction, records, cancellationToken);
         var stream = StreamInOrder(rows, weights);
         foreach (var _ in records.Rows)
-            yield return rows.Predict(await stream.NextAsync(stop));
+            yield return rows.Predict(await stream.NextAsync(cancellationToken));
     }
 
     /// <summary>Tests the weights on usable records. A patient is left out if an output of hers is not finite, unless
     /// that holds for most: then the network has diverged.</summary>
-    public async ValueTask<Predictions> TestAsync(float[] weights, Records records, CancellationToken stop)
+    public async ValueTask<Predictions> TestAsync(
+        float[] weights, PatientRecords records, CancellationToken cancellationToken)
     {
         if (Network.Mask is not null)
-            return await MeasureDiceAsync(weights, records, stop);
+            return await MeasureDiceAsync(weights, records, cancellationToken);
         var answers = new List<double[]>();
-        await foreach (var answer in PredictAsync(weights, records, stop))
+        await foreach (var answer in PredictAsync(weights, records, cancellationToken))
             answers.Add(answer);
         var failed = records.Patients.Where((_, row) => double.IsNaN(answers[row][0])).ToHashSet();
         if (2 * failed.Count > records.Count)
@@ -78,15 +80,15 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
     /// <param name="round">From 1.</param>
     /// <param name="seed">Decides the order of the rows, and what the network draws.</param>
     internal async ValueTask<BatchLoss> TrainAsync(
-        FedAvg plan, int round, ulong seed, float[] weights, Records records, IProgress<StepProgress>? progress,
-        CancellationToken stop)
+        FedAvg plan, int round, ulong seed, float[] weights, PatientRecords records, IProgress<StepProgress>? progress,
+        CancellationToken cancellationToken)
     {
-        var rows = await OpenAsync(NetworkPass.Gradient, records, stop);
+        var rows = await OpenAsync(NetworkPass.Gradient, records, cancellationToken);
         var random = new Random(seed.GetHashCode());
         var total = plan.CountRows(records.Rows.Length);
         var name = EnumText.Of(plan.Optimizer ?? Optimizer.Adam);
         var optimizer = new OptimizerOptions(name, plan.WeightDecay ?? 0, plan.Pull);
-        return await runner.TrainAsync(optimizer, weights, ListBatchesAsync(), stop);
+        return await runner.TrainAsync(optimizer, weights, ListBatchesAsync(), cancellationToken);
 
         async IAsyncEnumerable<TrainingBatch> ListBatchesAsync()
         {
@@ -98,7 +100,7 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
                 {
                     progress?.Report(new StepProgress(done, total));
                     var rate = plan.ComputeRate(roundsDone: round - 1 + (double)done / total);
-                    yield return new TrainingBatch(await FillAsync(rows, batch, random, stop), rate);
+                    yield return new TrainingBatch(await FillAsync(rows, batch, random, cancellationToken), rate);
                     done += batch.Length;
                 }
             }
@@ -106,29 +108,32 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
     }
 
     private static async ValueTask<RowBlock> FillAsync(
-        NetworkRows rows, int[] batch, Random random, CancellationToken stop)
+        NetworkRows rows, int[] batch, Random random, CancellationToken cancellationToken)
     {
         var block = new RowBlock(batch.Length, rows.RowLength);
         random.NextBytes(MemoryMarshal.AsBytes(block.Seeds.AsSpan()));
-        foreach (var (place, row) in batch.Index())
+        foreach (var (index, row) in batch.Index())
         {
-            if (!await rows.WriteAsync(row, block.GetRow(place), stop))
-                block.GetRow(place).Span.Fill(float.NaN);
+            if (!await rows.WriteAsync(row, block.GetRow(index), cancellationToken))
+                block.GetRow(index).Span.Fill(float.NaN);
         }
         return block;
     }
 
-    // Without noise, a row's place may depend on other rows. So the blocks are full.
+    // Without differential privacy, a row's place may depend on other rows. So the blocks are full.
     private static BlockStream StreamInOrder(NetworkRows rows, float[] weights) =>
-        new(rows, weights, [.. Enumerable.Range(0, rows.Records.Rows.Length)], row => new RowDraw((ulong)row, Seed: 0));
+        new(rows, weights, [.. Enumerable.Range(0, rows.Records.Rows.Length)], row =>
+            new RowRandomness((ulong)row, Seed: 0));
 
-    private async ValueTask<Predictions> MeasureDiceAsync(float[] weights, Records records, CancellationToken stop)
+    private async ValueTask<Predictions> MeasureDiceAsync(
+        float[] weights, PatientRecords records, CancellationToken cancellationToken)
     {
-        var rows = await OpenAsync(NetworkPass.Prediction, records, stop);
+        var rows = await OpenAsync(NetworkPass.Prediction, records, cancellationToken);
         var stream = StreamInOrder(rows, weights);
         var overlaps = new MaskOverlap[records.Count];
         foreach (var (row, patient) in records.Patients.Index())
-            overlaps[patient] = overlaps[patient].Add(await rows.CompareAsync(row, await stream.NextAsync(stop), stop));
+            overlaps[patient] = overlaps[patient].Add(
+                await rows.CompareAsync(row, await stream.NextAsync(cancellationToken), cancellationToken));
         var values = Array.ConvertAll(overlaps, overlap => overlap.Dice);
         return new Predictions(default, Outcomes.None(0))
         {
@@ -139,12 +144,13 @@ public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
         };
     }
 
-    private async ValueTask<NetworkRows> OpenAsync(NetworkPass pass, Records records, CancellationToken stop)
+    private async ValueTask<NetworkRows> OpenAsync(
+        NetworkPass pass, PatientRecords records, CancellationToken cancellationToken)
     {
         var terms = model.Design.TabulateInputs(records);
         var target = pass == NetworkPass.Gradient ? model.Design.Target.ReadOutcome() : Expression.Zero;
         var outcomes = target.Evaluate(records);
-        return new NetworkRows(runner, await runner.StartAsync(stop), model, pass, records,
+        return new NetworkRows(runner, await runner.StartAsync(cancellationToken), model, pass, records,
             row => new PatientRow { Terms = terms.Row(row), Outcome = outcomes[row] });
     }
 }

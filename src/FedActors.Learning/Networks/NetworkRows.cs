@@ -10,7 +10,7 @@ namespace FedActors.Learning.Networks;
 /// <summary>Turns the rows of a table into those of a runner, and its outputs into predictions.</summary>
 /// <param name="GetRow">Gives the terms and the outcome of one of the <paramref name="Records"/>.</param>
 internal sealed record NetworkRows(
-    INetworkRunner Runner, RunnerShapes Shapes, ModelFacts Model, NetworkPass Pass, Records Records,
+    INetworkRunner Runner, RunnerShapes Shapes, ModelMetadata Model, NetworkPass Pass, PatientRecords Records,
     Func<int, PatientRow> GetRow)
 {
     private readonly Column?[] _columns = [.. Model.Network!.Files.Select(file => Records.Table.Find(file.Column))];
@@ -32,13 +32,13 @@ internal sealed record NetworkRows(
 
     /// <param name="values">All zeros.</param>
     /// <returns>False if a file cannot be read any more.</returns>
-    public async ValueTask<bool> WriteAsync(int row, Memory<float> values, CancellationToken stop)
+    public async ValueTask<bool> WriteAsync(int row, Memory<float> values, CancellationToken cancellationToken)
     {
         var isReadable = true;
         var free = values;
         for (var image = 0; image < Network.Images.Length; image++)
         {
-            isReadable &= await CopyAsync(image, row, free, stop);
+            isReadable &= await CopyAsync(image, row, free, cancellationToken);
             free = free[Shapes.FileLengths[image]..];
         }
         TensorPrimitives.ConvertTruncating(GetRow(row).Terms[..Network.Terms.Length], free.Span);
@@ -46,7 +46,7 @@ internal sealed record NetworkRows(
         if (Pass == NetworkPass.Gradient && Network.Mask is null)
             free.Span[0] = (float)(GetRow(row).Outcome * (Target.Scale ?? 1) + (Target.Centre ?? 0));
         else if (Pass == NetworkPass.Gradient)
-            isReadable &= await CopyAsync(Network.Images.Length, row, free, stop);
+            isReadable &= await CopyAsync(Network.Images.Length, row, free, cancellationToken);
         if (IsStandIn(row))
             values.Span.Clear();
         return isReadable;
@@ -69,16 +69,16 @@ internal sealed record NetworkRows(
     }
 
     /// <summary>Compares the logits of a row with its mask.</summary>
-    public async ValueTask<MaskOverlap> CompareAsync(int row, float[] logits, CancellationToken stop) =>
-        MaskOverlap.Measure(logits, await ReadAsync(Network.Images.Length, row, stop));
+    public async ValueTask<MaskOverlap> CompareAsync(int row, float[] logits, CancellationToken cancellationToken) =>
+        MaskOverlap.Measure(logits, await ReadAsync(Network.Images.Length, row, cancellationToken));
 
-    private async ValueTask<bool> CopyAsync(int file, int row, Memory<float> into, CancellationToken stop)
+    private async ValueTask<bool> CopyAsync(int file, int row, Memory<float> into, CancellationToken cancellationToken)
     {
-        var numbers = await ReadAsync(file, row, stop);
+        var numbers = await ReadAsync(file, row, cancellationToken);
         numbers?.CopyTo(into);
         return numbers is not null;
     }
 
-    private ValueTask<float[]?> ReadAsync(int file, int row, CancellationToken stop) =>
-        _columns[file]?.Text(Records.Rows[row]) is { } name ? Runner.ReadAsync(file, name, stop) : default;
+    private ValueTask<float[]?> ReadAsync(int file, int row, CancellationToken cancellationToken) =>
+        _columns[file]?.Text(Records.Rows[row]) is { } name ? Runner.ReadAsync(file, name, cancellationToken) : default;
 }

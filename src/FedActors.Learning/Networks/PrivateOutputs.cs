@@ -8,7 +8,7 @@ namespace FedActors.Learning.Networks;
 
 /// <summary>Runs a network for each row of each sampled patient, selected or not. A row's output is its prediction,
 /// or its patient's Dice, or the mean of her gradients and losses.</summary>
-internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[] weights, Func<int, RowDraw> draw)
+internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[] weights, Func<int, RowRandomness> draw)
     : INetworkOutputs
 {
     private readonly double[] _mean = new double[rows.OutputLength];
@@ -18,55 +18,55 @@ internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[]
     public void Expect(ReadOnlyMemory<int> drawn) =>
         _stream = new BlockStream(rows, weights, [.. drawn.ToArray().SelectMany(table.ListRows)], draw);
 
-    public async ValueTask<double[][]> ComputeAsync(int patient, CancellationToken stop)
+    public async ValueTask<double[][]> ComputeAsync(int patient, CancellationToken cancellationToken)
     {
         int[] own = [.. table.ListRows(patient)];
         try
         {
             if (rows.Pass == NetworkPass.Gradient)
-                return [.. Enumerable.Repeat(await AverageAsync(own, stop), own.Length)];
+                return [.. Enumerable.Repeat(await AverageAsync(own, cancellationToken), own.Length)];
             if (rows.Model.Network!.Mask is not null)
-                return [.. Enumerable.Repeat<double[]>([await MeasureDiceAsync(own, stop)], own.Length)];
+                return [.. Enumerable.Repeat<double[]>([await MeasureDiceAsync(own, cancellationToken)], own.Length)];
             var predictions = new List<double[]>();
             foreach (var row in own)
-                predictions.Add(rows.Predict(await NextAsync(row, stop)));
+                predictions.Add(rows.Predict(await NextAsync(row, cancellationToken)));
             return [.. predictions];
         }
         // A patient's own failure is a NaN. An exception has hit a whole block.
-        catch (Exception e) when (!stop.IsCancellationRequested)
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
             var cause = e is FaultException known ? known.Faults[0].Code : UnexpectedError.Locate(e);
             throw new IncidentException($"The runner of the network has failed: {cause}");
         }
     }
 
-    private async ValueTask<double[]> AverageAsync(int[] own, CancellationToken stop)
+    private async ValueTask<double[]> AverageAsync(int[] own, CancellationToken cancellationToken)
     {
         Array.Clear(_mean);
         foreach (var row in own)
         {
-            var output = await NextAsync(row, stop);
+            var output = await NextAsync(row, cancellationToken);
             TensorPrimitives.ConvertTruncating<float, double>(output, _ofRow);
             TensorPrimitives.MultiplyAdd(_ofRow, table.GetRow(row).Weight, _mean, _mean);
         }
         return _mean;
     }
 
-    private async ValueTask<double> MeasureDiceAsync(int[] own, CancellationToken stop)
+    private async ValueTask<double> MeasureDiceAsync(int[] own, CancellationToken cancellationToken)
     {
         MaskOverlap total = default;
         foreach (var row in own)
         {
-            var overlap = await rows.CompareAsync(row, await _stream.NextAsync(stop), stop);
+            var overlap = await rows.CompareAsync(row, await _stream.NextAsync(cancellationToken), cancellationToken);
             total = total.Add(table.IsStandIn(row) ? default : overlap);
         }
         return total.Dice;
     }
 
     // The output of a stand-in need not be finite. It must not spoil her other rows.
-    private async ValueTask<float[]> NextAsync(int row, CancellationToken stop)
+    private async ValueTask<float[]> NextAsync(int row, CancellationToken cancellationToken)
     {
-        var output = await _stream.NextAsync(stop);
+        var output = await _stream.NextAsync(cancellationToken);
         Keep(MemoryMarshal.Cast<float, int>(output.AsSpan()), bits: table.IsStandIn(row) ? 0 : -1);
         return output;
 

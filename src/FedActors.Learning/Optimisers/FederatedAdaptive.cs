@@ -47,7 +47,7 @@ public sealed class FederatedAdaptive(SecondMoment moment, double rate, double b
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         var d = parameters.Length;
-        NextModel.CheckLengths(parameters, state, sum, d * (HasMomentum ? 2 : 1));
+        StrategyChecks.CheckLengths(parameters, state, sum, d * (HasMomentum ? 2 : 1));
         var update = sum.Mean.Span;
         var second = state[^d..];
         var next = new double[d];
@@ -59,7 +59,7 @@ public sealed class FederatedAdaptive(SecondMoment moment, double rate, double b
             second[i] = Second(second[i], update[i] * update[i]);
             next[i] = parameters[i] + rate * m / (Math.Sqrt(second[i]) + tau);
         }
-        return NextModel.Finite(next);
+        return StrategyChecks.Finite(next);
     }
 
     private bool HasMomentum => beta1 > 0;

@@ -15,13 +15,13 @@ public sealed class MeanUpdate : IAggregationStrategy
     {
         var next = parameters.ToArray();
         Move(next, state, sum);
-        return NextModel.Finite(next);
+        return StrategyChecks.Finite(next);
     }
 
     /// <inheritdoc />
     public void Move(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        NextModel.CheckLengths(parameters, state, sum, stateLength: 0);
+        StrategyChecks.CheckLengths(parameters, state, sum, stateLength: 0);
         TensorPrimitives.Add(parameters, sum.Mean.Span, parameters);
     }
 }

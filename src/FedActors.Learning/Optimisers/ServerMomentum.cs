@@ -19,10 +19,10 @@ public sealed class ServerMomentum(double rate, double momentum) : IAggregationS
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        NextModel.CheckLengths(parameters, state, sum, parameters.Length);
+        StrategyChecks.CheckLengths(parameters, state, sum, parameters.Length);
         TensorPrimitives.MultiplyAdd(state, momentum, sum.Mean.Span, state);
         var next = new double[parameters.Length];
         TensorPrimitives.MultiplyAdd(state, rate, parameters, next);
-        return NextModel.Finite(next);
+        return StrategyChecks.Finite(next);
     }
 }

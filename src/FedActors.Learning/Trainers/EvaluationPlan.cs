@@ -6,16 +6,16 @@ using FedActors.Statistics.Evaluation;
 namespace FedActors.Learning.Trainers;
 
 /// <summary>Which model is the result of a job.</summary>
-public enum KeptModel { Last = 1, Best = 2 }
+public enum ModelChoice { Last = 1, Best = 2 }
 
 /// <summary>How the hospitals test a model: <c>job.evaluation</c>.</summary>
 public sealed record EvaluationPlan
 {
-    public const int UsualMinimumPatients = 10;
+    public const int DefaultMinimumPatients = 10;
 
     /// <summary>Beside the usual fifth of test patients, this leaves 70 % for training and 10 % for validation.
     /// </summary>
-    public const double UsualValidation = 0.125;
+    public const double DefaultValidation = 0.125;
 
     [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, and 1 for newton.",
         IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
@@ -41,12 +41,12 @@ public sealed record EvaluationPlan
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
         Minimum = 1, Maximum = 1_000_000)]
     [Caption("Fewest patients for a metric")]
-    public int MinimumPatients { get; init; } = UsualMinimumPatients;
+    public int MinimumPatients { get; init; } = DefaultMinimumPatients;
 
     [Setting("Final model of the job: last, or best by the metric on the validation patients. Only a model that the "
         + "hospitals evaluated can be the best. If they have evaluated no trained model, the job keeps the last one.")]
     [Caption("Model that is kept")]
-    public KeptModel Keep { get; init; } = KeptModel.Last;
+    public ModelChoice Keep { get; init; } = ModelChoice.Last;
 
     [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",
         Minimum = 1, Maximum = 1_000_000, Word = "off")]
@@ -63,12 +63,12 @@ public sealed record EvaluationPlan
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
     [Caption("Specificity at which the sensitivity is given")]
-    public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
+    public double Specificity { get; init; } = EvaluationGoal.DefaultSpecificity;
 
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
         + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
     [Caption("Share of the patients who are held out")]
-    public double HeldOut { get; init; } = KeyedHoldout.UsualShare;
+    public double HeldOut { get; init; } = KeyedHoldout.DefaultShare;
 
     [Setting("With noise: the held-out patients never train. off: they train too, if no test with noise can follow.")]
     [Caption("Held-out patients never train")]
@@ -94,5 +94,5 @@ public sealed record EvaluationPlan
     public ImmutableArray<string> Subgroups { get; init; } = [];
 
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
-    public bool Selects => Keep == KeptModel.Best || Patience > 0;
+    public bool Selects => Keep == ModelChoice.Best || Patience > 0;
 }

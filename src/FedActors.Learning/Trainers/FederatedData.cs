@@ -11,13 +11,13 @@ namespace FedActors.Learning.Trainers;
 public sealed record HospitalData(HospitalId Hospital, PatientTable Train, PatientTable Test)
 {
     /// <summary>The records behind <see cref="Train"/>, for a script that reads the columns itself.</summary>
-    public Records? TrainRecords { get; init; }
+    public PatientRecords? TrainRecords { get; init; }
 
     /// <summary>The records behind <see cref="Test"/>.</summary>
-    public Records? TestRecords { get; init; }
+    public PatientRecords? TestRecords { get; init; }
 
     /// <summary>The validation patients that the job can use.</summary>
-    public Records? ValidationRecords { get; init; }
+    public PatientRecords? ValidationRecords { get; init; }
 }
 
 /// <summary>Patients of a hospital that take no part in a job.</summary>
@@ -32,7 +32,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     public ImmutableArray<PatientsLeftOut> LeftOut { get; init; } = [];
 
     /// <summary>The records behind <see cref="Test"/>, in the same order.</summary>
-    public ImmutableArray<Records> TestRecords { get; init; } = [];
+    public ImmutableArray<PatientRecords> TestRecords { get; init; } = [];
 
     /// <summary>Whether nobody is held out, so that <see cref="Test"/> has the training patients.</summary>
     public bool TestsOnTraining { get; init; }
@@ -50,7 +50,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
         {
             Validation = Usable(one.Validation, $"{one.Hospital}"),
         }).OrderBy(one => one.Train.Rows.Length == 0).ToList();
-        ImmutableArray<Records> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
+        ImmutableArray<PatientRecords> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
         var trains = design.Tabulate(hospitals.ConvertAll(one => one.Train), where);
         var tests = design.Tabulate(tested, where);
         var training = hospitals.Select((one, h) => new HospitalData(one.Hospital, trains[h], tests[h])
@@ -75,7 +75,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
             TestRecords = tested,
         };
 
-        Records Usable(Records records, string hospital)
+        PatientRecords Usable(PatientRecords records, string hospital)
         {
             var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
             var usable = records.Usable(design, reasons);

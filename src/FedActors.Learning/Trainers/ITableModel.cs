@@ -16,7 +16,7 @@ public interface ITableModel : IJobModel
     /// <summary>Identifies the job, whatever its sums have decided.</summary>
     Digest Hash { get; }
 
-    ModelFacts Facts { get; }
+    ModelMetadata Facts { get; }
 
     /// <summary>Whether the job evaluates a finished model on all its patients.</summary>
     bool OnlyEvaluates { get; }

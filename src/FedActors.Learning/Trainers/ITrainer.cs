@@ -16,21 +16,21 @@ public interface ITrainer : IAsyncDisposable
     /// Gets ready for a job, before its first round. The answer reaches the hub: it may depend on settings, never on
     /// patients.
     /// </summary>
-    ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop);
+    ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken);
 
     /// <summary>Trains for one round.</summary>
     /// <param name="update">Overwritten with the change of the parameters, in numbers of the layout's type.
     /// </param>
-    /// <param name="stop">The round is over: nobody needs the update any more.</param>
-    ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop);
+    /// <param name="cancellationToken">The round is over: nobody needs the update any more.</param>
+    ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken cancellationToken);
 
     /// <summary>Applies a model to the hospital's held-out patients.</summary>
     /// <param name="model">As <see cref="TrainingTask.Model"/>.</param>
-    ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop);
+    ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken);
 
     /// <summary>Applies a model to the hospital's validation patients. Without any, there are no cases.</summary>
     /// <inheritdoc cref="PredictAsync" path="/param"/>
-    ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+    ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
         new(new Predictions(default, Outcomes.None(0)));
 }
 

@@ -14,7 +14,7 @@ namespace FedActors.Learning.Trainers;
 
 /// <summary>The rows of one job at one hospital, with the code that trains and applies a model on them.</summary>
 /// <param name="Trainer">Prepare it for the job's model before it predicts.</param>
-public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer)
+public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, ITrainer Trainer)
     : JobPatients(Train, Test), ITrainingData
 {
     // A field would survive a copy by 'with'.
@@ -24,25 +24,28 @@ public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer
     public Action<ITableModel, GlobalModel, Predictions>? OnEvaluated { get; init; }
 
     /// <summary>Postpones work for the hospital's console until the job has ended; only the last call counts. Its
-    /// duration depends on the selected patients, so it must not delay a sum with noise.</summary>
+    /// duration depends on the selected patients, so it must not delay a noisy sum.</summary>
     public Action<Action> Defer { get; init; } = _ => { };
 
-    public override async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+    public override async ValueTask AnswerAsync(
+        IQuestion question, Memory<double> answer, CancellationToken cancellationToken)
     {
-        var readable = await ReadFilesAsync(stop);
-        await readable.AnswerFromTableAsync(question, answer, stop);
+        var readable = await ReadFilesAsync(cancellationToken);
+        await readable.AnswerFromTableAsync(question, answer, cancellationToken);
     }
 
-    public override async ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)
+    public override async ValueTask<IPatientVectors> SplitByPatientAsync(
+        IQuestion question, CancellationToken cancellationToken)
     {
         var asked = (PrivateQuestion)question;
         if (asked is ModelQuestion { Tested: { } weights } test)
             Defer(() => EvaluateHere(test.Job, weights));
-        var readable = await ReadFilesAsync(stop);
+        var readable = await ReadFilesAsync(cancellationToken);
         var table = readable.Compute(asked.Columns);
         if (asked is not ModelQuestion { Call: { } call, Job: var job })
             return table.Run(asked.CreateQuery());
-        return table.Run(asked.CreateQuery(), await ((NetworkTrainer)Trainer).OpenAsync(table, job.Facts, call, stop));
+        return table.Run(
+            asked.CreateQuery(), await ((NetworkTrainer)Trainer).OpenAsync(table, job.Facts, call, cancellationToken));
     }
 
     public override async ValueTask DisposeAsync()
@@ -51,21 +54,23 @@ public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer
         await base.DisposeAsync();
     }
 
-    private ValueTask AnswerFromTableAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
-        base.AnswerAsync(question, answer, stop);
+    private ValueTask AnswerFromTableAsync(
+        IQuestion question, Memory<double> answer, CancellationToken cancellationToken) =>
+        base.AnswerAsync(question, answer, cancellationToken);
 
-    // The same patients, whose unreadable files are missing values. With noise, they are only the charged ones.
-    private async ValueTask<ModelPatients> ReadFilesAsync(CancellationToken stop)
+    // The same patients, whose unreadable files are missing values. With differential privacy, they are only the
+    // charged ones.
+    private async ValueTask<ModelPatients> ReadFilesAsync(CancellationToken cancellationToken)
     {
         if (Trainer is not NetworkTrainer trainer)
             return this;
         if (Readable.TryGetValue(this, out var known))
             return known;
         int[] rows = [.. Train.Rows, .. Test.Rows, .. Validation.Rows];
-        var table = await trainer.Network.RemoveUnreadableAsync(Train.Table, rows, stop);
+        var table = await trainer.Network.RemoveUnreadableAsync(Train.Table, rows, cancellationToken);
         return Readable.GetOrAdd(this, (ModelPatients)With(Move(Train), Move(Test), Move(Validation)));
 
-        Records Move(Records records) => records with { Table = table };
+        PatientRecords Move(PatientRecords records) => records with { Table = table };
     }
 
     private void EvaluateHere(TrainingJob job, GlobalModel weights)

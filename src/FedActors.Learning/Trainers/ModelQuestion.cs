@@ -92,17 +92,17 @@ internal static class PrivateSteps
     extension(TrainingJob job)
     {
         /// <summary>A question about the model's rows, with the fills that the job's sums have found.</summary>
-        public ModelQuestion CreateQuestion(State state, int length, Func<IPatientQuery> query) =>
-            new(FoundFeatures.Complete(job, state), length, query);
+        public ModelQuestion CreateQuestion(AnalysisState state, int length, Func<IPatientQuery> query) =>
+            new(EstimatedFeatures.Complete(job, state), length, query);
 
         /// <summary>A sum in which each patient's vector is clipped to the length 1.</summary>
         /// <param name="parts">Its share of the job's budget.</param>
         /// <param name="sets">Null for the patients who train.</param>
-        public SumStep Ask(State state, string name, int parts, IQuestion question, PatientSets? sets = null) =>
+        public SumStep Ask(AnalysisState state, string name, int parts, IQuestion question, PatientSets? sets = null) =>
             new(name, job.Job, question, job.Budget!.PlanNoise(parts, question.Length))
             {
-                Model = FoundFeatures.Complete(job, state),
-                Sets = sets ?? TestFollows.ChooseTraining(job, state),
+                Model = EstimatedFeatures.Complete(job, state),
+                Sets = sets ?? HeldOutTestDecision.ChooseTraining(job, state),
             };
     }
 }

@@ -17,7 +17,7 @@ public static class ModelRules
 {
     /// <summary>Largest count of numbers in one update. Hub and hospitals each hold several updates in
     /// memory.</summary>
-    public const int LongestUpdate = 100_000_000;
+    public const int MaxUpdateLength = 100_000_000;
 
     /// <summary>Empty if the job keeps all rules.</summary>
     public static IEnumerable<Fault> FindFaults(TrainingJob job)
@@ -68,8 +68,8 @@ public static class ModelRules
 
     private static Fault? CheckStatistics(ImmutableArray<string> patterns)
     {
-        var excess = patterns.Length > NamePattern.MostPatterns
-            ? $"The list has more than {NamePattern.MostPatterns} entries."
+        var excess = patterns.Length > NamePattern.MaxPatterns
+            ? $"The list has more than {NamePattern.MaxPatterns} entries."
             : NamePattern.FindExcess(patterns);
         if (excess is null)
             return null;
@@ -80,7 +80,7 @@ public static class ModelRules
     private static Fault? CheckSize(ModelPlan model)
     {
         var tooLong = SettingFault.Describe(InputFaults.ValueOutOfRange, "model",
-            $"An update of this model has more than {LongestUpdate:#,0} numbers.",
+            $"An update of this model has more than {MaxUpdateLength:#,0} numbers.",
             "Use fewer inputs, or smaller hidden layers.");
         var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.start",
             "The job does not describe its tensors.", "Name the file with the start weights.");
@@ -88,7 +88,7 @@ public static class ModelRules
             return noTensors;
         try
         {
-            return model.Layout.Length > LongestUpdate ? tooLong : null;
+            return model.Layout.Length > MaxUpdateLength ? tooLong : null;
         }
         catch (OverflowException)
         {
@@ -134,7 +134,7 @@ public static class ModelRules
                 "The script's settings are not a few numbers, booleans and short names.", "See docs/trainers.md.");
 
         // The usual patterns need not match, because many networks have no running statistics.
-        foreach (var text in model.Statistics.Except(ModelPlan.UsualStatistics))
+        foreach (var text in model.Statistics.Except(ModelPlan.DefaultStatistics))
         {
             var pattern = new NamePattern(text);
             if (!model.Layout.Tensors.Any(tensor => tensor.Matches(pattern)))
@@ -152,11 +152,11 @@ public static class ModelRules
                 "Only a script computes its own metrics.", "Remove them, or set model.kind = script.");
 
         var hasDuplicates = metrics.DistinctBy(metric => metric.Name).Count() < metrics.Length;
-        if (metrics.Length > Metric.MostDeclared || hasDuplicates)
+        if (metrics.Length > Metric.MaxDeclared || hasDuplicates)
             yield return SettingFault.Describe(InputFaults.ValueOutOfRange, Key,
-                $"A job can declare {Metric.MostDeclared} metrics, each of them once.", "Remove some metrics.");
-        foreach (var objection in metrics.Select(metric => metric.CheckDeclaration()).OfType<string>())
-            yield return SettingFault.Describe(InputFaults.ValueOutOfRange, Key, objection,
+                $"A job can declare {Metric.MaxDeclared} metrics, each of them once.", "Remove some metrics.");
+        foreach (var refusal in metrics.Select(metric => metric.CheckDeclaration()).OfType<string>())
+            yield return SettingFault.Describe(InputFaults.ValueOutOfRange, Key, refusal,
                 "Write, for example: dice { minimum = 0, maximum = 1, better = higher }.");
     }
 

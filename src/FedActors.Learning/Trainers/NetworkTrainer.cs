@@ -15,70 +15,75 @@ namespace FedActors.Learning.Trainers;
 /// <summary>Trains and tests a PyTorch network on one hospital's patients.</summary>
 /// <param name="runner">The caller disposes it, because the hospitals of a simulation share one.</param>
 /// <param name="model">As the job is signed.</param>
-/// <param name="own">For the steps without noise.</param>
-public sealed class NetworkTrainer(INetworkRunner runner, ModelFacts model, HospitalRecords own) : ITrainer
+/// <param name="own">For the steps without differential privacy.</param>
+public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, HospitalRecords own) : ITrainer
 {
-    private ModelFacts _model = model;
+    private ModelMetadata _model = model;
     private HospitalRecords? _readable;
 
     public INetworkRunner Runner => runner;
 
-    /// <summary>Draws for a row of a table, anew in each sum with noise. Only tests replace it.</summary>
-    internal Func<Table, int, RowDraw> Draw { get; init; } = (_, _) => RowDraw.CreateSecret();
+    /// <summary>Draws for a row of a table, anew in each noisy sum. Only tests replace it.</summary>
+    internal Func<Table, int, RowRandomness> Draw { get; init; } = (_, _) => RowRandomness.CreateSecret();
 
     internal NetworkModel Network => new(runner, _model);
 
     /// <inheritdoc/>
-    public async ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop)
+    public async ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken)
     {
         _model = job.Facts;
-        await runner.StartAsync(stop);
+        await runner.StartAsync(cancellationToken);
         var missing = TableRules.FindMissing(_model.Design.ListColumns(), own.Train.Table);
         return new Readiness(missing, job.Job.HasNoise ? 1 : own.Train.Rows.Length);
     }
 
     /// <inheritdoc/>
-    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    public async ValueTask<TrainingResult> TrainAsync(
+        TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
-        var records = await SelectAsync(all => all.Train, stop);
+        var records = await SelectAsync(all => all.Train, cancellationToken);
         var rows = records.Rows.Length;
         update.Span.Clear();
         if (rows == 0)
             return TrainingResult.WithoutPatients;
         var plan = (FedAvg)task.Job.Training;
         var weights = ReadWeights(task.Model);
-        var (loss, used) = await Network.TrainAsync(plan, task.Round, task.Seed, weights, records, task.Progress, stop);
+        var (loss, used) =
+            await Network.TrainAsync(plan, task.Round, task.Seed, weights, records, task.Progress, cancellationToken);
         // A row whose loss is not finite takes its share out of the update's weight. So the result can tell of it.
         var usedRows = rows * used / plan.CountRows(rows);
         if (2 * usedRows < rows)
-            throw new HospitalFailedException(Divergence.OfNetworks);
+            throw new HospitalFailedException(DivergenceAdvice.OfNetworks);
         var start = MemoryMarshal.Cast<byte, float>(task.Model.Span);
         TensorPrimitives.Subtract(weights, start, MemoryMarshal.Cast<byte, float>(update.Span));
         return new TrainingResult(usedRows, loss / used);
     }
 
     /// <inheritdoc/>
-    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken)
     {
-        var records = await SelectAsync(all => all.Test, stop);
+        var records = await SelectAsync(all => all.Test, cancellationToken);
         if (records.Count == 0)
-            records = await SelectAsync(all => all.Train, stop);
-        return await Network.TestAsync(ReadWeights(model), records, stop);
+            records = await SelectAsync(all => all.Train, cancellationToken);
+        return await Network.TestAsync(ReadWeights(model), records, cancellationToken);
     }
 
     /// <inheritdoc/>
-    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-        await Network.TestAsync(ReadWeights(model), await SelectAsync(all => all.Validation, stop), stop);
+    public async ValueTask<Predictions> ValidateAsync(
+        ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
+        await Network.TestAsync(
+            ReadWeights(model), await SelectAsync(all => all.Validation, cancellationToken), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <summary>Lets the network compute for the rows of a private query.</summary>
     internal async ValueTask<INetworkOutputs> OpenAsync(
-        QueryTable table, ModelFacts decided, NetworkCall call, CancellationToken stop)
+        QueryTable table, ModelMetadata decided, NetworkCall call, CancellationToken cancellationToken)
     {
         var records = table.Records;
-        var rows = new NetworkRows(runner, await runner.StartAsync(stop), decided, call.Pass, records, table.GetRow)
+        var rows = new NetworkRows(
+            runner, await runner.StartAsync(cancellationToken), decided, call.Pass, records, table.GetRow)
         {
             IsStandIn = table.IsStandIn,
         };
@@ -88,12 +93,13 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelFacts model, Hosp
 
     private static float[] ReadWeights(ReadOnlyMemory<byte> bytes) => [.. MemoryMarshal.Cast<byte, float>(bytes.Span)];
 
-    private async ValueTask<Records> SelectAsync(Func<HospitalRecords, Records> choose, CancellationToken stop)
+    private async ValueTask<PatientRecords> SelectAsync(
+        Func<HospitalRecords, PatientRecords> choose, CancellationToken cancellationToken)
     {
         if (_readable is null)
         {
             int[] rows = [.. own.Train.Rows, .. own.Test.Rows, .. own.Validation.Rows];
-            _readable = own.MoveTo(await Network.RemoveUnreadableAsync(own.Train.Table, rows, stop));
+            _readable = own.MoveTo(await Network.RemoveUnreadableAsync(own.Train.Table, rows, cancellationToken));
         }
         return choose(_readable).Usable(_model.Design, onlyLearnable: true);
     }

@@ -5,7 +5,7 @@ using FedActors.Tables.Formulas;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>What the first sums of a training without noise have decided.</summary>
+/// <summary>What the first sums of a training without differential privacy have decided.</summary>
 /// <param name="Patients">Those who train.</param>
 /// <param name="Rows">The rows of these patients.</param>
 /// <param name="HasSmallTest">Whether the held-out patients are a small group.</param>

@@ -20,7 +20,7 @@ public sealed record SelectedPatients(string? Where, string[] Columns, string[]?
 {
     public static SelectedPatients Of(JobResult result)
     {
-        var variables = KeptVariables.Of(result);
+        var variables = StoredVariables.Of(result);
         var names = ExpressionText.ListNames(result.Where ?? "").ToList();
         var sources = variables.ListSources(names).Entries.Select(column => column.Name);
         string[] columns = [.. names.Union(sources, StringComparer.OrdinalIgnoreCase)];
@@ -30,7 +30,7 @@ public sealed record SelectedPatients(string? Where, string[] Columns, string[]?
     /// <summary>Says in a job's result that its test has patients who trained the model that it started from.</summary>
     public static JobResult WarnOfTrainedPatients(JobContext job, JobResult result)
     {
-        if (Inheritance.Read(job).Patients is not { } trained)
+        if (WarmStartMetadata.Read(job).Patients is not { } trained)
             return result;
         if (result.HeldOutShare is not { } share)
             return trained.Compare(Of(result)) == Overlap.Shared ? WarnOfValidation(job, result) : result;

@@ -23,9 +23,9 @@ public sealed class TabularTrainer : ITrainer
     // hospitals that trained at the same time.
     private static readonly ConcurrentBag<TrainingScratch> Idle = [];
 
-    private readonly Records? _records;
-    private readonly Records? _testRecords;
-    private readonly Records? _validationRecords;
+    private readonly PatientRecords? _records;
+    private readonly PatientRecords? _testRecords;
+    private readonly PatientRecords? _validationRecords;
     private PatientTable _table = null!;
     private PatientTable? _heldOut;
     private PatientTable? _validation;
@@ -38,7 +38,7 @@ public sealed class TabularTrainer : ITrainer
     /// <param name="records">The patients that the hospital trains on.</param>
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
     /// patients.</param>
-    public TabularTrainer(Records records, Records heldOut) =>
+    public TabularTrainer(PatientRecords records, PatientRecords heldOut) =>
         (_records, _testRecords) = (records, heldOut.Rows.Length > 0 ? heldOut : null);
 
     /// <param name="table">The patients that the hospital trains on, already prepared for every job.</param>
@@ -59,7 +59,7 @@ public sealed class TabularTrainer : ITrainer
     internal PatientTable Table => _table;
 
     /// <inheritdoc />
-    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
         ValueTask.FromResult(Prepare((TrainingJob)job));
 
     private Readiness Prepare(TrainingJob job)
@@ -68,27 +68,28 @@ public sealed class TabularTrainer : ITrainer
         _element = job.Model.Element;
         if (job.HasNoise)
             return new Readiness(CheckWithoutRows(job), 1);
-        if (Misfit(job.Model) is { } misfit)
-            return new Readiness(misfit, 0);
+        if (Mismatch(job.Model) is { } mismatch)
+            return new Readiness(mismatch, 0);
         _model = ModelCatalog.Create(job.Model);
         return new Readiness(null, _table.Rows) { Notes = [.. Advise(job.Model)] };
     }
 
-    // Private queries do the work of a job with noise. Before its charge, public numbers stand in for its rows.
+    // Private queries do the work of a job with differential privacy. Before its charge, public numbers stand in for
+    // its rows.
     private static Fault? CheckWithoutRows(TrainingJob job) =>
         CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
 
-    /// <summary>The training patients of a job without noise. There may be none.</summary>
+    /// <summary>The training patients of a job without differential privacy. There may be none.</summary>
     /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>
     internal PatientTable PrepareTable(ModelPlan model) =>
-        Misfit(model) is { } misfit ? throw new FaultException(misfit) : _table;
+        Mismatch(model) is { } mismatch ? throw new FaultException(mismatch) : _table;
 
     /// <summary>Whether <see cref="PrepareTable"/> will succeed.</summary>
     /// <param name="givesAdvice">Whether the hospital writes its doubts about the table to its own log.</param>
     internal Readiness CheckTable(ModelPlan model, bool givesAdvice)
     {
-        if (Misfit(model) is { } misfit)
-            return new Readiness(misfit, 1);
+        if (Mismatch(model) is { } mismatch)
+            return new Readiness(mismatch, 1);
         return new Readiness(null, 1) { Notes = givesAdvice && _table.Rows > 0 ? [.. Advise(model)] : [] };
     }
 
@@ -106,7 +107,7 @@ public sealed class TabularTrainer : ITrainer
             .Concat(new InputNotes(design, _records!.Usable(design)).ListUnknownWords())
             .Concat(ColumnChecks.ListSuspicions(design.Columns, design.Target, _records!));
 
-    private Fault? Misfit(ModelPlan plan)
+    private Fault? Mismatch(ModelPlan plan)
     {
         if (_records is null)
             return CheckPreparedTable(plan);
@@ -117,8 +118,8 @@ public sealed class TabularTrainer : ITrainer
             return new Fault(AnalysisFaults.HospitalUnfit,
                 "The job does not say how to prepare its inputs.", "job.inputs",
                 "A sum must decide the inputs before the first round.");
-        if (TableRules.FindMismatch(design.Columns, design.Target, _records.Table) is { } misfit)
-            return misfit;
+        if (TableRules.FindMismatch(design.Columns, design.Target, _records.Table) is { } mismatch)
+            return mismatch;
         if (CheckWidth(design, _records.Table.Rows) is { } tooWide)
             return tooWide;
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -141,7 +142,8 @@ public sealed class TabularTrainer : ITrainer
     }
 
     // Null if no record is usable.
-    private static PatientTable? Tabulate(Records? records, ModelDesign design, IDictionary<string, int> leftOut) =>
+    private static PatientTable? Tabulate(
+        PatientRecords? records, ModelDesign design, IDictionary<string, int> leftOut) =>
         records?.Usable(design, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } usable
             ? design.Tabulate(usable, "the hospital's query")
             : null;
@@ -168,7 +170,8 @@ public sealed class TabularTrainer : ITrainer
     }
 
     /// <inheritdoc />
-    public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    public ValueTask<TrainingResult> TrainAsync(
+        TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
     {
         // A refusal would tell the hub that this hospital has none of the selected patients.
         if (_table.Rows == 0)
@@ -195,7 +198,7 @@ public sealed class TabularTrainer : ITrainer
 
             void OnStep()
             {
-                stop.ThrowIfCancellationRequested();
+                cancellationToken.ThrowIfCancellationRequested();
                 task.Progress?.Report(new StepProgress(steps++, job.Steps.LocalSteps));
             }
         }
@@ -206,11 +209,11 @@ public sealed class TabularTrainer : ITrainer
     }
 
     /// <inheritdoc />
-    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
         ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
 
     /// <inheritdoc />
-    public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+    public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
         ValueTask.FromResult(_validation is null
             ? new Predictions(default, Outcomes.None(0))
             : Model.Predict(NumbersOf(model, _element), _validation));

@@ -11,13 +11,13 @@ public sealed class TrainingBudget
 {
     /// <summary>No sum of dp-auto's preparation takes more of the training's parts. So the usual reserve can repeat
     /// any of them.</summary>
-    public const double LargestShare = 0.1;
+    public const double MaxShare = 0.1;
 
     /// <summary>The correction of the mean risk needs a number for each pair of classes, so it takes no more.</summary>
-    public const int MostCorrectedClasses = 100;
+    public const int MaxCorrectedClasses = 100;
 
     // With fewer parts, a small sum could not get a small share.
-    private const int FewestParts = 200;
+    private const int MinParts = 200;
     private const int PartsPerStep = 10;
     private const double ShareOfCount = 0.02;
 
@@ -32,7 +32,7 @@ public sealed class TrainingBudget
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
-        var canCorrect = job.Model.FindIntercepts() is not null && job.Model.Classes.Length <= MostCorrectedClasses;
+        var canCorrect = job.Model.FindIntercepts() is not null && job.Model.Classes.Length <= MaxCorrectedClasses;
         // Two kinds of job release exactly their steps: one that names its noise multiplier, and one that lets the
         // hospitals apply no model at all.
         var mayApply = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
@@ -40,7 +40,7 @@ public sealed class TrainingBudget
         var correctsRisks = canCorrect && (job.IsDpAuto || paysForMore);
         var needsCount = job.IsDpAuto || job.Model.IsNetwork || testShare > 0 || correctsRisks;
 
-        PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;
+        PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (MinParts + rounds - 1) / rounds : 1;
         if (job.IsDpAuto)
             PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
         TrainingParts = rounds * PartsPerRound;
@@ -50,17 +50,17 @@ public sealed class TrainingBudget
 
         // The test is many equal sums. So the reserve must pay for only one of them.
         var ofEvaluation = testShare > 0 ? ToParts(testShare) : 0;
-        PartsPerEvaluation = Math.Min(ofEvaluation, (int)Math.Ceiling(LargestShare * TrainingParts));
+        PartsPerEvaluation = Math.Min(ofEvaluation, (int)Math.Ceiling(MaxShare * TrainingParts));
         EvaluationSums = ofEvaluation / Math.Max(1, PartsPerEvaluation);
 
         // If patients stay held out, dp-auto gives the parts of their count to its steps.
         if (job.IsDpAuto)
-            PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / job.FewestRounds);
-        var ofPreparation = job.IsDpAuto ? ToParts(LargestShare) : CountParts;
+            PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / job.MinRounds);
+        var ofPreparation = job.IsDpAuto ? ToParts(MaxShare) : CountParts;
         Whole = new NoiseBudget(privacy)
         {
             Parts = HeldOutCountParts + CountParts + TrainingParts + MeanRiskParts.Sum(),
-            DearestSum = MeanRiskParts.Concat([PartsPerRound, ofPreparation, PartsPerEvaluation]).Max(),
+            MostCostlySum = MeanRiskParts.Concat([PartsPerRound, ofPreparation, PartsPerEvaluation]).Max(),
             SumsPerPart = (job.Training as LocalSgd)?.LocalSteps ?? 1,
         };
     }
@@ -98,11 +98,11 @@ public sealed class TrainingBudget
 
     /// <summary>What officers must know of some sums. A job has none of them if they get no parts.</summary>
     /// <param name="parts">Of the dearest one.</param>
-    public Disclosure Disclose(string sum, int rounds, int parts) => parts == 0
-        ? new Disclosure(MostRounds: 0)
-        : new Disclosure(rounds) { Sums = [sum], Noise = [PlanNoise(parts)] };
+    public AnalysisLimits Disclose(string sum, int rounds, int parts) => parts == 0
+        ? new AnalysisLimits(MaxRounds: 0)
+        : new AnalysisLimits(rounds) { Sums = [sum], Noise = [PlanNoise(parts)] };
 
     /// <summary>The standard deviation of each total if all <see cref="TrainingParts"/> paid for one sum. Times the
     /// root of the model's weights, it is the unit in which a training needs patients.</summary>
-    public double MeasureLeastNoise(int hospitals) => PlanNoise(TrainingParts).ComputeDeviation(hospitals);
+    public double MeasureMinNoise(int hospitals) => PlanNoise(TrainingParts).ComputeDeviation(hospitals);
 }

@@ -33,8 +33,8 @@ public sealed record TrainingJob(
     private static readonly ConditionalWeakTable<TrainingJob, string> Descriptions = [];
     private static readonly ConditionalWeakTable<JobContext, CompiledJob> Compiled = [];
 
-    /// <summary>The training rows at all hospitals together; 0 until a sum has counted them. With noise, this is the
-    /// public number of patients.</summary>
+    /// <summary>The training rows at all hospitals together; 0 until a sum has counted them. With differential privacy,
+    /// this is the public number of patients.</summary>
     public long Patients { get; init; } = Job.Patients;
 
     /// <summary>The number of training patients, if some have several rows; else 0.</summary>
@@ -59,7 +59,8 @@ public sealed record TrainingJob(
     /// <exception cref="InvalidCastException">The job has another algorithm.</exception>
     public LocalSgd Steps => (LocalSgd)Training;
 
-    /// <summary>Whether the job tests its final model with noise, if enough patients are held out.</summary>
+    /// <summary>Whether the job tests its final model with differential privacy, if enough patients are held
+    /// out.</summary>
     public bool MayEvaluateWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyEvaluation() is null;
 
     /// <summary>How the job divides its privacy budget; null if it has no noise.</summary>
@@ -69,8 +70,8 @@ public sealed record TrainingJob(
     /// </summary>
     public StepNoise? Noise => HasNoise ? Noises.GetValue(this, job => job.PlanNoise()) : null;
 
-    /// <summary>The numbers that a patient adds to a step with noise: her gradient, and for a network her loss.
-    /// </summary>
+    /// <summary>The numbers that a patient adds to a step with differential privacy: her gradient, and for a network
+    /// her loss.</summary>
     public int StepLength => Model.Layout.Length + (Model.IsNetwork ? 1 : 0);
 
     /// <summary>Identifies the job, whatever its sums have decided.</summary>
@@ -98,7 +99,7 @@ public sealed record TrainingJob(
             if (OnlyEvaluates || HasNoise)
                 return 0;
             var isUsed = Evaluation.Selects || Model.IsScript && Evaluation.HeldOut > 0;
-            return Evaluation.Validation ?? (isUsed ? EvaluationPlan.UsualValidation : 0);
+            return Evaluation.Validation ?? (isUsed ? EvaluationPlan.DefaultValidation : 0);
         }
     }
 
@@ -107,7 +108,7 @@ public sealed record TrainingJob(
     public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise && !HasSmallRoundTest;
 
     /// <summary>The least number of patients behind a published metric.</summary>
-    public int FewestTested => Math.Max(Job.MinimumCount, Evaluation.MinimumPatients);
+    public int MinTested => Math.Max(Job.MinimumCount, Evaluation.MinimumPatients);
 
     /// <summary>The metric that the job names, or else its first one. <see cref="Metric.Auto"/> if it has none.
     /// </summary>
@@ -129,11 +130,11 @@ public sealed record TrainingJob(
     };
 
     /// <summary>The columns and variables that the job reads. A script also gets all files.</summary>
-    public Disclosure Reached
+    public AnalysisLimits Reached
     {
         get
         {
-            var reached = ReachedColumns.Disclose(Job, Model.Design.ListColumns());
+            var reached = AccessedColumns.Disclose(Job, Model.Design.ListColumns());
             if (!Model.IsScript)
                 return reached;
             var further = Job.Dictionary
@@ -169,7 +170,7 @@ public sealed record TrainingJob(
     }
 
     /// <inheritdoc/>
-    public ModelFacts Facts => Model.ToFacts();
+    public ModelMetadata Facts => Model.ToFacts();
 
     /// <inheritdoc/>
     public ImmutableArray<Metric> OwnMetrics => Evaluation.Metrics;
@@ -184,7 +185,7 @@ public sealed record TrainingJob(
     public int Rounds => Training.Rounds;
 
     /// <summary>The rounds of training in any case. dp-auto takes more if the noise is small.</summary>
-    public int FewestRounds => IsDpAuto ? Math.Min(DpAuto.FewestSteps, Rounds) : Rounds;
+    public int MinRounds => IsDpAuto ? Math.Min(DpAuto.MinSteps, Rounds) : Rounds;
 
     /// <inheritdoc/>
     public bool NeedsNominalPatients => HasNoise && Job.Settings.Patients == 0;
@@ -231,7 +232,7 @@ public sealed record TrainingJob(
     public double[] ReadWeights(GlobalModel stored) =>
         stored.IsEmpty ? [.. Model.Layout.Start(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
 
-    /// <summary>Why no sum with noise can test the final model, in a sentence; null if one can.</summary>
+    /// <summary>Why no noisy sum can test the final model, in a sentence; null if one can.</summary>
     public string? FindObstacleToNoisyEvaluation()
     {
         if (Privacy.Epsilon is null)
@@ -257,7 +258,7 @@ public sealed record TrainingJob(
     /// <returns>A result that has only the metrics, tables and curves of the evaluation.</returns>
     public JobResult Evaluate(Predictions rows, double threshold)
     {
-        var goal = Goal with { Outcome = Spread.Measure(rows.Truth), Threshold = threshold };
+        var goal = Goal with { Outcome = MeanAndSd.Measure(rows.Truth), Threshold = threshold };
         return Evaluator.Create(goal).Report(
             rows, new JobResult(Job.Name, Job.Settings.Analysis, []) { MinimumCount = 1 });
     }
@@ -266,7 +267,7 @@ public sealed record TrainingJob(
     public SumStep Ask(string name, IQuestion question) => new(name, Job, question) { Patients = Persons };
 
     /// <summary>What officers must know of the model and its training.</summary>
-    public Disclosure Disclose(int mostRounds) => new(mostRounds)
+    public AnalysisLimits Disclose(int maxRounds) => new(maxRounds)
     {
         Method = OnlyEvaluates ? null : Training.Name,
         Work = OnlyEvaluates ? [] : [DescribeWork()],
@@ -300,7 +301,7 @@ public sealed record TrainingJob(
     }
 
     /// <inheritdoc/>
-    public string? Inherit(JobResult earlier) => Inheritance.Write(InheritModel(earlier), earlier);
+    public string? Inherit(JobResult earlier) => WarmStartMetadata.Write(InheritModel(earlier), earlier);
 
     /// <summary>Whether the job can take the levels and scales of an earlier model, whose weights fit only these. With
     /// noise, the features must stay the same, because the signed job has planned its noise for them.</summary>
@@ -339,7 +340,7 @@ public sealed record TrainingJob(
         var budget = Budget!;
         var weights = Math.Max(1, StepLength);
         if (IsDpAuto)
-            return budget.PlanNoise(budget.PartsPerRound, weights, FewestRounds);
+            return budget.PlanNoise(budget.PartsPerRound, weights, MinRounds);
         var sharedBits = SecureAggregation.RingBits == 0 ? 32 : SecureAggregation.RingBits;
         return new StepNoise(budget.Whole, weights, SecureAggregation.WeightCap)
         {

@@ -67,7 +67,8 @@ public sealed class BaselineJob
     public ITrainer CreateTrainer(HospitalData own, FederatedData all, PatientTable sample)
     {
         if (_job is { IsExactFit: false, Evaluation.Selects: true })
-            return new TabularTrainer(new HospitalRecords(own.Hospital, own.TrainRecords!, Records.All(all.TestRecords))
+            return new TabularTrainer(
+                new HospitalRecords(own.Hospital, own.TrainRecords!, PatientRecords.All(all.TestRecords))
             {
                 Validation = own.ValidationRecords!,
             });
@@ -103,12 +104,12 @@ public sealed class BaselineJob
 
         // dp-auto has no penalty to share. This one is a prior that gives a score the deviation 2.
         var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;
-        return new Newton { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * Newton.UsualRounds };
+        return new Newton { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * Newton.DefaultRounds };
     }
 
     // With dp-auto's strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.
     private static bool IsWide(TrainingJob federated) =>
-        federated.IsDpAuto && federated.Model.Layout.Length > Derivatives.MostForHessian;
+        federated.IsDpAuto && federated.Model.Layout.Length > Derivatives.MaxForHessian;
 
     // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.
     private static ColumnScales MeasureColumns(PatientTable rows)

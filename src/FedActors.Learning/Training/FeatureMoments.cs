@@ -35,12 +35,12 @@ internal sealed class FeatureMoments(ModelDesign open)
     public int Length => _inputs.Length + (_design.Columns.Length + 1) * ColumnSums.Length;
 
     /// <summary>One hospital's numbers.</summary>
-    public double[] Sum(Records records)
+    public double[] Sum(PatientRecords records)
     {
         var width = _design.Columns.Length;
         var sums = new ColumnSums[width + 1];
         foreach (var rows in records.InTableOrder.Rows.Chunk(1 + CellsAtOnce / width))
-            ColumnSums.Add(_design.Evaluate(new Records(records.Table, rows, rows)), sums.AsSpan(..width));
+            ColumnSums.Add(_design.Evaluate(new PatientRecords(records.Table, rows, rows)), sums.AsSpan(..width));
         var unscaled = open.Target with { Centre = 0, Scale = 1 };
         ColumnSums.Add(unscaled.ReadOutcomes(records, "job.target").Labels, sums.AsSpan(width));
         var lacking = _inputs.Select(one => records.Keep(Array.ConvertAll(one.Value.Evaluate(records), double.IsNaN)));
@@ -145,8 +145,8 @@ internal sealed class FeatureMoments(ModelDesign open)
 
         private long _known;
         private long _notBinary;
-        private LongSum _sum;
-        private LongSum _squares;
+        private DoubleDoubleSum _sum;
+        private DoubleDoubleSum _squares;
 
         public static int Length => MomentsAt + MomentSums.Length;
 

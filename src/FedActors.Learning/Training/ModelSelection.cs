@@ -11,7 +11,7 @@ namespace FedActors.Learning.Training;
 /// <param name="Round">The round of training that gave the model; 0 for the initial model.</param>
 /// <param name="Value">The job's metric for this model; NaN if no model was evaluated.</param>
 /// <param name="Worse">How many later evaluations found no better model.</param>
-/// <param name="IsKept">Whether <see cref="State.Kept"/> holds the model's weights during the training.</param>
+/// <param name="IsKept">Whether <see cref="AnalysisState.Kept"/> holds the model's weights during the training.</param>
 [StatePart("model-selection")]
 public sealed record ModelSelection(int Round, double Value, int Worse, bool IsKept)
 {
@@ -33,13 +33,13 @@ public sealed record ModelSelection(int Round, double Value, int Worse, bool IsK
     /// would win because the hardest patients were missing. So the evaluation with more cases decides.</summary>
     /// <param name="value">NaN if the metric is undefined, for example without cases. Nothing changes then.</param>
     /// <param name="cases">The patients or records behind the value.</param>
-    public ModelSelection After(int round, double value, double cases, Metric metric, KeptModel keep)
+    public ModelSelection After(int round, double value, double cases, Metric metric, ModelChoice keep)
     {
         if (double.IsNaN(value))
             return this;
         if (cases < Cases)
             return this with { Incomplete = Incomplete + 1 };
-        var isKept = keep == KeptModel.Best;
+        var isKept = keep == ModelChoice.Best;
         var latest = new ModelSelection(round, value, Worse: 0, isKept) { Cases = cases, Incomplete = Incomplete };
         if (double.IsNaN(Value))
             return latest;

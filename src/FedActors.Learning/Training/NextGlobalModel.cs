@@ -109,7 +109,7 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
             var update = new AggregatedUpdate(mean, sum.TotalWeight, sum.Parties) { Offset = offset };
             strategy.Move(weights, state, update);
             if (!ModelBound.Holds(weights, state))
-                throw NextModel.NotFinite();
+                throw StrategyChecks.NotFinite();
 
             Element.Write(weights, stored);
             for (var vector = 0; vector < _initialState.Length; vector++)

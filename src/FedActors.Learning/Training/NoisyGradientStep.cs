@@ -21,7 +21,7 @@ public sealed class NoisyGradientStep(TrainingJob job, IAggregationStrategy inne
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        NextModel.CheckLengths(parameters, state: [], sum, stateLength: 0);
+        StrategyChecks.CheckLengths(parameters, state: [], sum, stateLength: 0);
         var update = new double[parameters.Length];
         TensorPrimitives.Multiply(sum.Mean.Span, job.Privacy.Clip / job.Privacy.SamplingRate, update);
         var decay = job.Steps.L2 / job.Patients;

@@ -71,7 +71,7 @@ public static class PlanRules
     private static IEnumerable<Fault> CheckSelection(TrainingJob job)
     {
         const string Purpose = "To keep the best model or to stop early, a job";
-        var key = job.Evaluation.Keep == KeptModel.Best ? "evaluation.keep" : "evaluation.patience";
+        var key = job.Evaluation.Keep == ModelChoice.Best ? "evaluation.keep" : "evaluation.patience";
         if (!job.HospitalsEvaluate)
             yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
                 "Set evaluation.by-hospitals = on and privacy.mode = off, or keep = last and patience = off.");

@@ -46,16 +46,16 @@ public sealed record PrivacyForecast(
     private static readonly double[] DropoutShares = [0.1, 0.2, 0.3];
 
     /// <summary>Whether the patients suffice; null unless the job trains a known model and clips patients.</summary>
-    public PatientSupply? Supply { get; init; }
+    public SampleSizeCheck? Supply { get; init; }
 
     /// <summary>The same for an analysis that trains no model.</summary>
-    public PatientNeed? Need { get; init; }
+    public RequiredSampleSize? Need { get; init; }
 
     /// <summary>Null if the patients are unknown.</summary>
-    public Sufficiency? Sufficiency => Need?.IsMet switch
+    public SampleSizeVerdict? Sufficiency => Need?.IsMet switch
     {
-        true => Training.Sufficiency.Enough,
-        false => Training.Sufficiency.TooFew,
+        true => Training.SampleSizeVerdict.Enough,
+        false => Training.SampleSizeVerdict.TooFew,
         null => Supply?.Verdict,
     };
 
@@ -63,14 +63,14 @@ public sealed record PrivacyForecast(
     public string? Verdict => Supply?.Describe() ?? Need?.Describe();
 
     /// <summary>Computes the forecast. Its noise and its rounds are those of most of the job's sums.</summary>
-    /// <param name="run">A job with noise.</param>
+    /// <param name="run">A job with differential privacy.</param>
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon.</exception>
     public static PrivacyForecast Of(AnalysisRun run, JobSize? size)
     {
         var noise = run.Limits.MainNoise!;
         var enforced = run.Price();
         var accountant = RdpAccountant.Integer.Compose(run.Budget!.Terms.Whole);
-        var found = MembershipBound.Found(accountant, FalseAlarms);
+        var found = MembershipInferenceBound.Found(accountant, FalseAlarms);
         // Only a tuned training has equal rounds.
         var course = run.Model is TrainingJob { IsDpAuto: false, OnlyEvaluates: false } ? TraceCourse(noise) : [];
         var forecast = new PrivacyForecast(noise.Multiplier, enforced, course, null, [], found);
@@ -78,8 +78,8 @@ public sealed record PrivacyForecast(
         {
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
             var hospitals =
-                size?.Hospitals ?? Math.Max(run.Job.Participation.CountLeast(), noise.Privacy.MinimumSurvivors);
-            forecast = forecast with { Supply = PatientSupply.Measure(counted, hospitals) };
+                size?.Hospitals ?? Math.Max(run.Job.Participation.CountMin(), noise.Privacy.MinimumSurvivors);
+            forecast = forecast with { Supply = SampleSizeCheck.Measure(counted, hospitals) };
         }
         if (size is not { } known)
             return forecast;
@@ -115,7 +115,7 @@ public sealed record PrivacyForecast(
 
         // A secure sum needs its quorum, whatever the noise is.
         var privacy = noise.Privacy;
-        var neededAnyway = Thresholds.Choose(size.Hospitals, quorum.Participation.CountLeast()).MinSurvivors;
+        var neededAnyway = Thresholds.Choose(size.Hospitals, quorum.Participation.CountMin()).MinSurvivors;
         var honest = left - privacy.AssumedColluders;
         if (!privacy.IsDistributed || left < neededAnyway || honest <= 0)
             return new DropoutForecast(share, left, SignalToNoise: null, MoreNoise: null);

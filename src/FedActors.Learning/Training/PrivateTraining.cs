@@ -27,17 +27,17 @@ namespace FedActors.Learning.Training;
 public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSource random)
 {
     /// <summary>The fixed-point grid to which sums are rounded before noise is added.</summary>
-    public NoisyGrid Grid => sums.Grid;
+    public QuantizationGrid Grid => sums.Grid;
 
     /// <summary>Runs the local steps of one round. This hospital adds all of the noise.</summary>
     /// <param name="nominalPatients">The hospital's public number of patients, at least 1.</param>
     /// <param name="model">The round's parameters.</param>
     /// <param name="update">As long as <paramref name="model"/>; overwritten. All zeros if a weight is not finite; this
     /// depends only on the noisy sums.</param>
-    /// <returns>The means of the steps' <see cref="SideTotals"/>.</returns>
+    /// <returns>The means of the steps' <see cref="AuxiliaryTotals"/>.</returns>
     public async ValueTask<double[]> TrainAsync(
         Func<ReadOnlyMemory<double>, CancellationToken, ValueTask<IPatientVectors>> splitGradients,
-        long nominalPatients, ReadOnlyMemory<double> model, Memory<double> update, CancellationToken stop)
+        long nominalPatients, ReadOnlyMemory<double> model, Memory<double> update, CancellationToken cancellationToken)
     {
         var perPatient = 1 / (job.Privacy.SamplingRate * nominalPatients);
         // The output buffer holds the local weights until the end.
@@ -46,8 +46,8 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
         using var noise = Grid.Open(random);
         for (var step = 0; step < job.Steps.LocalSteps; step++)
         {
-            var gradients = await splitGradients(update, stop);
-            var sum = await sums.DrawAndAddAsync(gradients, noise, stop);
+            var gradients = await splitGradients(update, cancellationToken);
+            var sum = await sums.DrawAndAddAsync(gradients, noise, cancellationToken);
             TakeStep(sum, update.Span, model.Span, perPatient, noise);
             // The coordinates after the gradient are totals. This call adds their noisy values to the earlier ones.
             Grid.Step(sum, model.Length, job.SecureAggregation.WeightCap, noise, totals, keep: 1, rate: -1);

@@ -23,7 +23,7 @@ public static class RegressionModel
             new RegressionWeights(plan.Layout, design.Target).ToWeights(fitted.Coefficients, isPenalised: false));
         return new TrainedModel(result.Job, plan, weights, $"{ModelHash.Of(plan, weights.Hash)}")
         {
-            Variables = KeptVariables.Read(fitted.Outcome),
+            Variables = StoredVariables.Read(fitted.Outcome),
             Warning = result.Warnings.IsEmpty ? null : string.Join(' ', result.Warnings),
         };
     }

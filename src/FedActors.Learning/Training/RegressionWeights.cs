@@ -121,10 +121,10 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     {
         for (var column = Intercepts; column < Columns; column++)
         {
-            int[] places = [.. Enumerable.Range(0, layout.Outputs).Select(output => Locate(output, column))];
-            var mean = places.Sum(place => weights[place]) / places.Length;
-            foreach (var place in places)
-                weights[place] -= mean;
+            int[] indices = [.. Enumerable.Range(0, layout.Outputs).Select(output => Locate(output, column))];
+            var mean = indices.Sum(index => weights[index]) / indices.Length;
+            foreach (var position in indices)
+                weights[position] -= mean;
         }
     }
 

@@ -19,13 +19,13 @@ internal static class TrainDefaults
             job = job.With(job.Privacy with { EvaluationShare = 1 });
         if (settings.Training is Newton && !isGiven("evaluation.every"))
             settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
-        if (settings.Model.Hidden is [ModelSettings.UsualNeurons])
+        if (settings.Model.Hidden is [ModelSettings.DefaultNeurons])
             settings = settings with { Model = settings.Model with { Hidden = null } };
         return job.WithOwn(settings);
     }
 
     /// <inheritdoc cref="AnalysisKind.ListIdleSettings"/>
-    public static IEnumerable<IdleSetting> ListIdle(TrainSettings settings, JobContext job) =>
+    public static IEnumerable<UnusedSetting> ListIdle(TrainSettings settings, JobContext job) =>
     [
         .. ListForAlgorithm(settings.Training),
         .. ListForTrainer(settings.Model),
@@ -37,52 +37,54 @@ internal static class TrainDefaults
         new("privacy.rows-per-patient", "a training takes all rows of a patient", "choose another analysis"),
     ];
 
-    private static IEnumerable<IdleSetting> ListForPrivacy(JobContext job) => job.HasNoise
+    private static IEnumerable<UnusedSetting> ListForPrivacy(JobContext job) => job.HasNoise
         ? []
-        : IdleSetting.List("without noise, a test always follows", "set privacy.mode", "evaluation.always-hold-out");
+        : UnusedSetting.List("without noise, a test always follows", "set privacy.mode", "evaluation.always-hold-out");
 
-    private static IEnumerable<IdleSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
+    private static IEnumerable<UnusedSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
     {
         if (algorithm is not Newton)
-            return IdleSetting.List($"the algorithm is {algorithm.Name}", "set training.algorithm = newton",
+            return UnusedSetting.List($"the algorithm is {algorithm.Name}", "set training.algorithm = newton",
                 "participation.timeout", "patients-per-coefficient");
-        return IdleSetting.List(
+        return UnusedSetting.List(
             "the algorithm newton finds the exact fit of all patients", "set training.algorithm = fedavg",
             "start-from", "participation.fraction", "participation.minimum-sample-share", "secure-aggregation.range",
             "secure-aggregation.weight-cap", "evaluation.keep", "evaluation.patience");
     }
 
     // Many algorithms have these keys. The advice names the one that suits the job's privacy.
-    private static IEnumerable<IdleSetting> ListKeysOfSteps(TrainingAlgorithm algorithm) => algorithm switch
+    private static IEnumerable<UnusedSetting> ListKeysOfSteps(TrainingAlgorithm algorithm) => algorithm switch
     {
-        DpAuto => IdleSetting.List("the algorithm dp-auto chooses its steps itself", "set training.algorithm = dp-sgd",
+        DpAuto =>
+            UnusedSetting.List("the algorithm dp-auto chooses its steps itself", "set training.algorithm = dp-sgd",
             "training.local-steps", "training.learning-rate", "training.l2"),
-        Newton => IdleSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
+        Newton => UnusedSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
             "training.local-steps", "training.learning-rate", "training.batch-size"),
         _ => [],
     };
 
-    private static IEnumerable<IdleSetting> ListForTrainer(ModelSettings model)
+    private static IEnumerable<UnusedSetting> ListForTrainer(ModelSettings model)
     {
         if (model.Kind != ModelKind.Script)
             return [];
-        return IdleSetting.List("the script chooses its own steps",
+        return UnusedSetting.List("the script chooses its own steps",
             "move it into model.settings, which the script reads as task.settings",
             "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
     }
 
-    private static IEnumerable<IdleSetting> ListForNetwork(ModelSettings model, PrivacyPlan privacy)
+    private static IEnumerable<UnusedSetting> ListForNetwork(ModelSettings model, PrivacyPlan privacy)
     {
         string[] keys = ["training.optimizer", "training.schedule", "training.epochs", "training.weight-decay"];
         if (model.Kind != ModelKind.Torch)
-            return IdleSetting.List("the model is no PyTorch network", "set model.kind = torch", keys);
+            return UnusedSetting.List("the model is no PyTorch network", "set model.kind = torch", keys);
         if (privacy.HasNoise)
-            return IdleSetting.List("each step is a sum with noise", "set privacy.mode = off", [.. keys, "training.l2"]);
-        return IdleSetting.List("a network trains in epochs", "set training.epochs or training.weight-decay instead",
+            return UnusedSetting.List(
+                "each step is a sum with noise", "set privacy.mode = off", [.. keys, "training.l2"]);
+        return UnusedSetting.List("a network trains in epochs", "set training.epochs or training.weight-decay instead",
             "training.local-steps", "training.l2");
     }
 
-    private static IEnumerable<IdleSetting> ListForValidation(TrainSettings settings, PrivacyPlan privacy)
+    private static IEnumerable<UnusedSetting> ListForValidation(TrainSettings settings, PrivacyPlan privacy)
     {
         const string Key = "evaluation.validation";
         if (privacy.HasNoise)
@@ -91,7 +93,7 @@ internal static class TrainDefaults
             yield return new(Key, "nothing in this job uses validation patients", "set evaluation.keep = best");
     }
 
-    private static IEnumerable<IdleSetting> ListForModel(ModelSettings model)
+    private static IEnumerable<UnusedSetting> ListForModel(ModelSettings model)
     {
         const string NoRisk = "the target is not yes or no";
         var outcomes = ModelTraits.Of(model.Kind).Outcomes;

@@ -33,7 +33,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     public override IAnalysis Outline(JobContext job)
     {
         var outline = TrainingBinder.Outline(ReadSettings(job), job);
-        return outline.HasNoise ? new Sequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
+        return outline.HasNoise ? new AnalysisSequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
     }
 
     protected override object ChooseDefaults(object? named, TrainSettings before, JobSettings job)
@@ -47,69 +47,70 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     protected override JobContext AddDefaults(TrainSettings settings, JobContext job, Func<string, bool> isGiven) =>
         TrainDefaults.Add(settings, job, isGiven);
 
-    protected override IEnumerable<IdleSetting> ListIdleSettings(TrainSettings settings, JobContext job) =>
+    protected override IEnumerable<UnusedSetting> ListIdleSettings(TrainSettings settings, JobContext job) =>
         TrainDefaults.ListIdle(settings, job);
 
     protected override IAnalysis Create(TrainSettings settings, JobContext job) =>
-        new Sequence(ListParts(Bind(settings, job), settings.PatientsPerCoefficient));
+        new AnalysisSequence(ListParts(Bind(settings, job), settings.PatientsPerCoefficient));
 
     private static IEnumerable<IAnalysis> ListParts(TrainingJob job, int patientsPerCoefficient)
     {
-        yield return new Publication(job.Reached, (_, result) => result);
+        yield return new PublicationStage(job.Reached, (_, result) => result);
         var subgroups = job.Subgroups;
-        yield return new Publication(
+        yield return new PublicationStage(
             subgroups.Limits, (_, result) => subgroups.AddLabels(result).WithHeldOutShare(job.Evaluation.HeldOut));
-        // Exact sums would reveal more than the epsilon of a job with noise says.
+        // Exact sums would reveal more than the epsilon of a job with differential privacy says.
         yield return job.HasNoise
-            ? new Sequence(ListPartsWithNoise(job))
-            : new Sequence(ListExactParts(job, patientsPerCoefficient));
+            ? new AnalysisSequence(ListPartsWithNoise(job))
+            : new AnalysisSequence(ListExactParts(job, patientsPerCoefficient));
     }
 
     private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)
     {
-        yield return new Publication(
-            new Disclosure(0), (_, result) => CountCohort.AddFilter(job.Job, result).WithModel(job));
-        yield return new CountHeldOut(job);
-        yield return new CountWithNoise(job);
-        yield return job.IsDpAuto ? new Sequence(DpAutoTraining.ListParts(job)) : TrainingRounds.Alone(job);
-        yield return new CorrectMeanRisk(job);
+        yield return new PublicationStage(
+            new AnalysisLimits(0), (_, result) => CohortCountStage.AddFilter(job.Job, result).WithModel(job));
+        yield return new HeldOutCountStage(job);
+        yield return new NoisyCountStage(job);
+        yield return job.IsDpAuto ? new AnalysisSequence(DpAutoTraining.ListParts(job)) : TrainingRounds.Alone(job);
+        yield return new MeanRiskCorrectionStage(job);
         if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, _ => job);
-        yield return new EvaluateWithNoise(job).Compose();
+        yield return new NoisyEvaluationStage(job).Compose();
     }
 
     private static IEnumerable<IAnalysis> ListExactParts(TrainingJob job, int patientsPerCoefficient)
     {
-        var inputs = new PrepareInputs(job);
+        var inputs = new InputPreparationStage(job);
         yield return inputs.Compose();
         // With its inputs and its target, the model of the result can be applied.
-        yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.JobIn(state)));
+        yield return new PublicationStage(
+            new AnalysisLimits(0), (state, result) => result.WithModel(inputs.JobIn(state)));
         if (!job.IsExactFit)
             yield return new TrainingRounds(job, inputs.JobIn);
         if (job.TrainsWithoutNoise)
-            yield return new Publication(new Disclosure(0), (_, result) => Disclosure.WarnOfRows(result));
+            yield return new PublicationStage(new AnalysisLimits(0), (_, result) => AnalysisLimits.WarnOfRows(result));
         var tests = ListExactEvaluations(job, inputs.JobIn);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {
             var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null);
             yield return regression;
             if (job.IsExactFit)
-                tests = new Sequence(regression.ListChecks().Concat(tests)).Parts
-                    .Select(test => new AfterExactFit(regression, inputs.JobIn, test));
+                tests = new AnalysisSequence(regression.ListChecks().Concat(tests)).Parts
+                    .Select(test => new PostFitStage(regression, inputs.JobIn, test));
         }
-        yield return new Sequence(tests);
+        yield return new AnalysisSequence(tests);
     }
 
-    private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingJob job, Func<State, TrainingJob> jobIn)
+    private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingJob job, Func<AnalysisState, TrainingJob> jobIn)
     {
-        yield return new TabulatePatients(job, jobIn);
+        yield return new PatientTableStage(job, jobIn);
 
         var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
-        // For a job with neither, EvaluateModel says why nothing was tested.
+        // For a job with neither, ModelEvaluationStage says why nothing was tested.
         if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
-            yield return new EvaluateModel(job, jobIn).Compose();
+            yield return new ModelEvaluationStage(job, jobIn).Compose();
         if (hasOwnMetrics)
-            yield return new EvaluateOwnMetrics(job, jobIn);
-        yield return new EvaluateModel(job, jobIn).ComposeSubgroups();
+            yield return new CustomMetricsStage(job, jobIn);
+        yield return new ModelEvaluationStage(job, jobIn).ComposeSubgroups();
     }
 }

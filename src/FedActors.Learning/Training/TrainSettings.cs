@@ -18,7 +18,7 @@ public sealed record TrainSettings : IListsColumns
     [Setting("An exact fit ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
     [Caption("Fewest patients for each coefficient")]
-    public int PatientsPerCoefficient { get; init; } = CoefficientRule.UsualPatients;
+    public int PatientsPerCoefficient { get; init; } = EventsPerVariableRule.DefaultPatients;
 
     public ModelSettings Model { get; init; } = new();
 
@@ -49,7 +49,7 @@ public sealed record TrainSettings : IListsColumns
         if (Formula is null && Model.Network?.Mask is { } mask)
             return ListWithMask(mask.Column);
         if (Formula is null)
-            return new ListedColumns(Inputs, Target.ToPlan(FindUsualOutcome()));
+            return new ListedColumns(Inputs, Target.ToPlan(FindTypicalOutcome()));
         if (!Inputs.IsEmpty || !Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
                 "The job has a formula, and also inputs or a target.", "Remove the formula, or the other keys.");
@@ -64,12 +64,12 @@ public sealed record TrainSettings : IListsColumns
     private ListedColumns ListWithMask(string mask)
     {
         if (!mask.Equals(Target.Column, StringComparison.OrdinalIgnoreCase))
-            throw NetworkTerms.Refuse($"The network outlines the masks in '{mask}', which is not the job's target.");
+            throw NetworkInputs.Refuse($"The network outlines the masks in '{mask}', which is not the job's target.");
         return new ListedColumns(Inputs.Add(mask), new TargetPlan { Kind = OutcomeKind.Nothing });
     }
 
     // Null if the model has a choice. The dictionary then decides.
-    private OutcomeKind? FindUsualOutcome()
+    private OutcomeKind? FindTypicalOutcome()
     {
         if (Model.Kind == ModelKind.Script && Target.IsEmpty)
             return OutcomeKind.Nothing;

@@ -25,7 +25,7 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>The model as a hospital's trainer gets it.</summary>
     public ITableModel Weights => plan;
 
-    public ModelFacts Facts { get; } = plan.Facts;
+    public ModelMetadata Facts { get; } = plan.Facts;
 
     public TrainingSchedule Schedule => new(plan.Training.Name, plan.Rounds, DescribeOpenEnd());
 
@@ -73,10 +73,10 @@ public sealed class TrainableModel(TrainingJob plan)
 
     /// <summary>The model with the inputs that the job's first sums will decide. The job has no noise.</summary>
     /// <param name="run">Adds the sums of an analysis, and returns its last state.</param>
-    public TrainableModel DecideInputs(Func<IAnalysis, State> run)
+    public TrainableModel DecideInputs(Func<IAnalysis, AnalysisState> run)
     {
-        var inputs = new PrepareInputs(plan);
-        var state = run(new Sequence(inputs.Compose(checksData: false)));
+        var inputs = new InputPreparationStage(plan);
+        var state = run(new AnalysisSequence(inputs.Compose(checksData: false)));
         return new TrainableModel(inputs.JobIn(state));
     }
 
@@ -110,7 +110,7 @@ public sealed class TrainableModel(TrainingJob plan)
         if (Facts.Outcome != OutcomeKind.Binary)
             return EvenOdds;
 
-        // A job with noise may not reveal the share of positives among its training patients.
+        // A job with differential privacy may not reveal the share of positives among its training patients.
         List<PatientTable> tables = plan.HasNoise ? [data.Test] : [.. data.Hospitals.Select(one => one.Train)];
         var share = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
         return Metric.ChooseThreshold(share);
@@ -135,7 +135,7 @@ public sealed class TrainableModel(TrainingJob plan)
         catch (FaultException)
         {
             throw new FaultException(
-                Divergence.Fault("Training diverged. The next model's predictions are not finite."));
+                DivergenceAdvice.Fault("Training diverged. The next model's predictions are not finite."));
         }
     }
 
@@ -144,13 +144,13 @@ public sealed class TrainableModel(TrainingJob plan)
 
     /// <summary>The first sign that the training did not go well, with what to check; null if there is none.</summary>
     public Fault? FindWarning(IReadOnlyList<RoundRecord> rounds) =>
-        TrainingCheck.ListWarnings(plan, rounds).FirstOrDefault();
+        ConvergenceCheck.ListWarnings(plan, rounds).FirstOrDefault();
 
     private string? DescribeOpenEnd()
     {
         if (plan.IsExactFit)
             return "until convergence";
-        return plan.FewestRounds < plan.Rounds ? $"{plan.FewestRounds} to {plan.Rounds} rounds" : null;
+        return plan.MinRounds < plan.Rounds ? $"{plan.MinRounds} to {plan.Rounds} rounds" : null;
     }
 }
 

@@ -34,7 +34,7 @@ internal sealed class TrainedFormula
             L2 = job.Training.Penalty,
         };
 
-        Design = Model.Form.CreateDesign(formula, _plan.Design.Matrix.ListLevels);
+        Design = Model.Spec.CreateDesign(formula, _plan.Design.Matrix.ListLevels);
         var scalings = _plan.Design.Features;
         if (Design.HasIntercept)
             scalings = scalings.Insert(0, new Feature(DesignColumn.Intercept));
@@ -42,7 +42,7 @@ internal sealed class TrainedFormula
         {
             Scaled = new ColumnScales(
                 [.. scalings.Select(one => one.Centre)], [.. scalings.Select(one => one.Scale)]),
-            MostInSearch = job.Training.Rounds,
+            MaxInSearch = job.Training.Rounds,
 
             // Honest gradient steps can diverge, and they have revealed more than any point could.
             IsJudged = job.IsExactFit,

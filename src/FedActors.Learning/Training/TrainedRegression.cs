@@ -28,28 +28,30 @@ public sealed class TrainedRegression : IAnalysis
         + "beginning in target.start. If each row really begins at time 0, name a column of zeros.";
 
     private readonly TrainingJob _job;
-    private readonly Func<State, TrainingJob> _jobIn;
-    private readonly FitModel _fitting;
+    private readonly Func<AnalysisState, TrainingJob> _jobIn;
+    private readonly ModelFitStage _fitting;
 
     /// <param name="jobIn">The job with its inputs decided.</param>
-    /// <param name="patientsPerCoefficient">For the <see cref="CoefficientRule"/>; null if it does not apply.</param>
-    public TrainedRegression(TrainingJob job, Func<State, TrainingJob> jobIn, int? patientsPerCoefficient = null)
+    /// <param name="patientsPerCoefficient">For the <see cref="EventsPerVariableRule"/>; null if it does not
+    /// apply.</param>
+    public TrainedRegression(
+        TrainingJob job, Func<AnalysisState, TrainingJob> jobIn, int? patientsPerCoefficient = null)
     {
         _job = job;
         _jobIn = jobIn;
-        var mostSums = SumsOfCheck;
+        var maxSums = SumsOfCheck;
         if (job.IsExactFit)
-            mostSums = (PlanMethod(job.Widen().Model) with { MostInSearch = job.Training.Rounds }).MostSums;
+            maxSums = (PlanMethod(job.Widen().Model) with { MaxInSearch = job.Training.Rounds }).MaxSums;
 
         // Gradient steps have given their advice already.
-        _fitting = new FitModel(
-            job.Job, "fit", mostSums, state => FormulaIn(state).CreateInput(IsExact && state.Sums == 0));
+        _fitting = new ModelFitStage(
+            job.Job, "fit", maxSums, state => FormulaIn(state).CreateInput(IsExact && state.Sums == 0));
         Limits = DescribeLimits() with { PatientsPerCoefficient = patientsPerCoefficient };
     }
 
-    public Disclosure Limits { get; }
+    public AnalysisLimits Limits { get; }
 
-    public VectorLengths Longest
+    public MaxVectorLengths MaxVectorLengths
     {
         get
         {
@@ -58,10 +60,10 @@ public sealed class TrainedRegression : IAnalysis
             var widest = _job.Widen().Model;
             var methods = ListLongestMethods(widest).ToList();
             var search = methods.Max(method => method.Likelihood.MeasureSearch());
-            return new VectorLengths
+            return new MaxVectorLengths
             {
-                AboutFit = WideNumbers.MeasureMany(methods.Max(method => method.MeasureLongest())),
-                InTraining = IsExact ? WideNumbers.Measure(search) : 0,
+                AboutFit = MultiWordEncoding.MeasureMany(methods.Max(method => method.MeasureMaxLengths())),
+                InTraining = IsExact ? MultiWordEncoding.Measure(search) : 0,
                 WeightBytes = (long)widest.Layout.Length * widest.Element.Size(),
             };
         }
@@ -70,23 +72,23 @@ public sealed class TrainedRegression : IAnalysis
     public IJobModel? Model => IsExact ? _job : null;
 
     private bool IsExact => _job.IsExactFit;
-    private bool MayAsk => Limits.MostRounds > 0;
+    private bool MayAsk => Limits.MaxRounds > 0;
 
-    public State Start(State before)
+    public AnalysisState Start(AnalysisState before)
     {
         if (!MayAsk)
             return before;
         if (!IsExact)
             return _fitting.Keep(before, AdoptWeights(before));
-        if (Limits.PatientsPerCoefficient is { } least)
+        if (Limits.PatientsPerCoefficient is { } min)
         {
             var patients = before.Find<PreparedInputs>()!.Patients;
-            CoefficientRule.Check(FormulaIn(before).Method.Parameters, patients, least, "job.inputs");
+            EventsPerVariableRule.Check(FormulaIn(before).Method.Parameters, patients, min, "job.inputs");
         }
         return Keep(before, new double[_jobIn(before).Model.Layout.Length]);
     }
 
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
         if (!MayAsk || _fitting.Ask(state) is not { } question)
             return null;
@@ -100,7 +102,7 @@ public sealed class TrainedRegression : IAnalysis
         };
     }
 
-    public State Update(State state, OpenSum sum)
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var isSearching = _fitting.Read(state).Stage == FitStage.Search;
         state = _fitting.Update(state, sum);
@@ -119,7 +121,7 @@ public sealed class TrainedRegression : IAnalysis
         return Keep(state, weights) with { Loss = formula.Weights.ScaleLoss(fit.Search.MeanLoss) };
     }
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         var decided = _jobIn(state);
         var formula = FormulaIn(state);
@@ -140,26 +142,26 @@ public sealed class TrainedRegression : IAnalysis
         return IsExact && fit.Final is not null ? report.AddTests(result, testsTerms: true) : result;
     }
 
-    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
-        IsExact ? TrainingReview.AddTo(result, _jobIn(state), rounds) : result;
+    public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
+        IsExact ? TrainingDiagnostics.AddTo(result, _jobIn(state), rounds) : result;
 
     /// <summary>The checks of a regression that follow an exact fit, and a Cox model's baseline.</summary>
     internal IEnumerable<IAnalysis> ListChecks()
     {
         const string Advice = "fit the model with analysis = regression, and add strata(hospital) to its formula";
-        yield return new CheckIntercepts(_job.Job, ReadFit, () => Advice) { Longest = default };
+        yield return new InterceptCheckStage(_job.Job, ReadFit, () => Advice) { MaxVectorLengths = default };
         if (_job.Times.IsEmpty)
             yield break;
-        var baseline = new EstimateBaseline(_job.Job, _job.Times, ReadCoxFit);
+        var baseline = new BaselineHazardStage(_job.Job, _job.Times, ReadCoxFit);
         yield return baseline;
-        yield return new Publication(new Disclosure(0), (state, result) =>
+        yield return new PublicationStage(new AnalysisLimits(0), (state, result) =>
         {
             var decided = _jobIn(state);
             var finished = decided with { Model = decided.Model with { Baseline = baseline.Read(state) } };
             return result.WithModel(finished).WithWeights(finished, state.Weights);
         });
 
-        CheckedFit ReadFit(State state)
+        CheckedFit ReadFit(AnalysisState state)
         {
             var formula = FormulaIn(state);
             var coefficients = formula.Model.ListCoefficients(formula.Design);
@@ -168,8 +170,8 @@ public sealed class TrainedRegression : IAnalysis
     }
 
     /// <summary>Runs at a hospital, before a later sum applies the weights of the fit.</summary>
-    /// <exception cref="SteeredFitException">The patients contradict the weights.</exception>
-    internal void Judge(State state, JobPatients patients)
+    /// <exception cref="ManipulatedFitException">The patients contradict the weights.</exception>
+    internal void Judge(AnalysisState state, JobPatients patients)
     {
         var formula = FormulaIn(state);
         var fit = _fitting.Read(state);
@@ -184,18 +186,18 @@ public sealed class TrainedRegression : IAnalysis
     // a very wide fit hundreds of times as long. So such a fit ends if it loses most of its inputs.
     private static IEnumerable<FitMethod> ListLongestMethods(ModelPlan widest)
     {
-        const int Most = Derivatives.MostForHessian;
+        const int Max = Derivatives.MaxForHessian;
         var method = PlanMethod(widest);
         yield return method;
-        if (method.Parameters <= Most || method.Parameters > 4 * Most)
+        if (method.Parameters <= Max || method.Parameters > 4 * Max)
             yield break;
-        var narrow = method.Likelihood with { Columns = Most };
+        var narrow = method.Likelihood with { Columns = Max };
         if (narrow is MultinomialLikelihood classes)
             narrow = classes with { Classes = [0, 1] };
         yield return method with { Likelihood = narrow };
     }
 
-    private CoxFit ReadCoxFit(State state)
+    private CoxFit ReadCoxFit(AnalysisState state)
     {
         var decided = _jobIn(state);
         var weights = decided.ReadWeights(state.Weights);
@@ -205,20 +207,20 @@ public sealed class TrainedRegression : IAnalysis
         };
     }
 
-    private TrainedFormula FormulaIn(State state) => TrainedFormula.Of(_jobIn(state));
+    private TrainedFormula FormulaIn(AnalysisState state) => TrainedFormula.Of(_jobIn(state));
 
-    private Disclosure DescribeLimits()
+    private AnalysisLimits DescribeLimits()
     {
         // Epsilon does not cover exact sums.
         if (_job.HasNoise)
-            return new Disclosure(MostRounds: 0);
+            return new AnalysisLimits(MaxRounds: 0);
         var fit = _fitting.Limits;
         if (!IsExact)
             return fit with { IsExact = false };
-        return _job.Disclose(fit.MostRounds) with { Sums = fit.Sums, IsExact = true };
+        return _job.Disclose(fit.MaxRounds) with { Sums = fit.Sums, IsExact = true };
     }
 
-    private Fit AdoptWeights(State state)
+    private Fit AdoptWeights(AnalysisState state)
     {
         var formula = FormulaIn(state);
         var point = formula.Weights.ToPoint([.. state.Weights.As(_jobIn(state).Model.Layout).Parameters]);
@@ -226,32 +228,32 @@ public sealed class TrainedRegression : IAnalysis
         return new Fit(FitStage.Errors)
         {
             Moments = new ColumnMoments(centres, scales, MeanWeight: 1, NullMean: double.NaN),
-            Search = Search.Begin(point) with { Status = FitStatus.Given },
+            Search = MinimiserState.Begin(point) with { Status = FitStatus.Given },
         };
     }
 
-    private State Keep(State state, double[] weights) =>
+    private AnalysisState Keep(AnalysisState state, double[] weights) =>
         state with { Weights = GlobalModel.Of(weights, element: _jobIn(state).Model.Element) };
 
-    private FitRemedies ListRemedies(Search search) => new(
+    private FitRemedies ListRemedies(MinimiserState minimiser) => new(
         Separation: "Leave the input out, join rare values, or set training.l2 above 0.",
-        Unfinished: search.Sums >= _job.Training.Rounds
+        Unfinished: minimiser.Sums >= _job.Training.Rounds
             ? "Raise training.rounds."
             : "Look for separation and for extreme values of the inputs, or raise training.l2.",
         EntryTimes: NameEntryTimes,
         PenaltyKey: "training.l2");
 
-    private IEnumerable<string> DescribeFit(TrainingJob decided, TrainedFormula formula, Search search)
+    private IEnumerable<string> DescribeFit(TrainingJob decided, TrainedFormula formula, MinimiserState minimiserState)
     {
         var minimiser = formula.Method.Objective.IsWide ? "L-BFGS" : "Newton's method";
         if (IsExact)
-            yield return $"The model was fitted by {minimiser} with step halving, from {search.Sums} exact sums over "
+            yield return $"The model was fitted by {minimiser} with step halving, from {minimiserState.Sums} exact sums over "
                 + "all hospitals. Every row has the same weight.";
         else
             yield return $"The model was trained with {_job.Training.Name}.";
         if (decided.Privacy is { DerivesClip: true, HasNoise: true })
             yield return "A patient with several rows has the same weight as a patient with one row.";
-        foreach (var sentence in formula.Model.Form.Describe(formula.Design))
+        foreach (var sentence in formula.Model.Spec.Describe(formula.Design))
             yield return sentence;
         if (decided.Evaluation.HeldOut > 0)
             yield return "Held-out patients are not in the fit. To fit all patients, set evaluation.held-out = 0.";

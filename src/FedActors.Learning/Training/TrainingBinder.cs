@@ -26,7 +26,7 @@ internal static class TrainingBinder
         var declared = Declare(job.Model, dictionary);
         job = job with { Model = job.Model.With(declared) };
         if (job.Model.IsNetwork)
-            NetworkTerms.RequireFit(job.Model, dictionary);
+            NetworkInputs.RequireFit(job.Model, dictionary);
         SettingFault.ThrowIfAny(ModelRules.FindFaults(job.Widen()));
         if (!job.Times.IsEmpty)
             BaselineHazard.CheckTimes(job.Times, Expression.Read(dictionary.Find(declared.Target.Time)!), dictionary);
@@ -59,7 +59,8 @@ internal static class TrainingBinder
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
-        var metrics = ModelRules.ListOwnMetrics(model, evaluation.Metrics).OrderBy(one => one.Name != evaluation.Metric);
+        var metrics = ModelRules.ListOwnMetrics(model, evaluation.Metrics)
+            .OrderBy(one => one.Name != evaluation.Metric);
         var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
         {
             Times = settings.Times,
@@ -78,7 +79,7 @@ internal static class TrainingBinder
                 "The target is a variable, and the columns that it reads would become inputs.", "List the inputs.");
         var design = model.Design with { Target = target };
         if (model.IsNetwork)
-            return NetworkTerms.Declare(design, dictionary);
+            return NetworkInputs.Declare(design, dictionary);
         // A script prepares its inputs itself.
         if (model.IsScript)
         {
@@ -124,32 +125,33 @@ internal static class TrainingBinder
 
     private static TrainingJob AddConstants(TrainingJob job)
     {
-        var scaled = PublicConstants.Scale(job.Model.Design, job.Job.Columns);
+        var scaled = DataIndependentDefaults.Scale(job.Model.Design, job.Job.Columns);
         var model = job.Model.With(scaled);
         if (job.IsDpAuto || model.IsNetwork)
             return job with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
-        var squaredLength = Math.Max(model.Features.Length, 1 + PublicConstants.BoundSquaredLength(scaled));
+        var squaredLength = Math.Max(model.Features.Length, 1 + DataIndependentDefaults.BoundSquaredLength(scaled));
         job = job with { Model = model, Training = job.Training.Suit(model, squaredLength) };
         if (!job.Privacy.DerivesClip)
             return job;
-        return job with { Job = job.Job.With(job.Privacy with { Clip = PublicConstants.ChooseClip(scaled) }) };
+        return job with { Job = job.Job.With(job.Privacy with { Clip = DataIndependentDefaults.ChooseClip(scaled) }) };
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
     private static TrainingJob Inherit(TrainingJob job)
     {
-        var inherited = Inheritance.Read(job.Job).Model;
+        var inherited = WarmStartMetadata.Read(job.Job).Model;
         if (inherited.Length == 0)
         {
             if (!job.IsDecided && !job.Model.IsNetwork && job.Job.StartWeights is not null)
-                throw Inheritance.Refuse("The job has start weights, but not the inputs that they were trained on.");
+                throw WarmStartMetadata.Refuse(
+                    "The job has start weights, but not the inputs that they were trained on.");
             return job;
         }
 
         var earlier = ReadInherited(inherited);
         if (!job.CanAdopt(earlier))
-            throw Inheritance.Refuse("The inputs of the earlier model are not those that the job asks for.");
+            throw WarmStartMetadata.Refuse("The inputs of the earlier model are not those that the job asks for.");
         // dp-auto finds its fills anew, and begins at the centres. Only a network keeps all of its preparation.
         if (job.IsDpAuto && !job.Model.IsNetwork)
             earlier = earlier with { Features = [.. earlier.Features.Select(one => one with { Fill = one.Centre })] };
@@ -164,7 +166,7 @@ internal static class TrainingBinder
         }
         catch (JsonException)
         {
-            throw Inheritance.Refuse("The description of the earlier model cannot be read.");
+            throw WarmStartMetadata.Refuse("The description of the earlier model cannot be read.");
         }
     }
 }

@@ -18,18 +18,18 @@ namespace FedActors.Learning.Training;
 /// </summary>
 /// <param name="resolveJob">Returns the job with the features that earlier steps have chosen. It returns the same
 /// object for the same choices.</param>
-public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> resolveJob) : IAnalysis
+public sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, TrainingJob> resolveJob) : IAnalysis
 {
-    public Disclosure Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
+    public AnalysisLimits Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
 
-    public VectorLengths Longest
+    public MaxVectorLengths MaxVectorLengths
     {
         get
         {
             var weights = CountMaxWeights();
             var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
             var testLength = CountTests() > 0 ? new InterimTest(job.Widen(), GlobalModel.None).Length : 0;
-            return new VectorLengths(testLength)
+            return new MaxVectorLengths(testLength)
             {
                 InTraining = job.HasNoise && HasLayout ? job.StepLength : weights,
                 WeightBytes = weights * vectors * job.Model.Element.Size(),
@@ -45,9 +45,9 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
     public static IAnalysis Alone(TrainingJob job) => new TrainingRounds(job, _ => job);
 
     public IEnumerable<Fault> FindFaults(int hospitals) =>
-        TrainingCode.CheckRoom(job, Math.Max(1, hospitals)) is { } noRoom ? [noRoom] : [];
+        TrainingEncoding.CheckCapacity(job, Math.Max(1, hospitals)) is { } overflow ? [overflow] : [];
 
-    public State Start(State before)
+    public AnalysisState Start(AnalysisState before)
     {
         var resolved = resolveJob(before);
         var layout = resolved.Model.Layout;
@@ -57,7 +57,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
         return before with { Weights = NextGlobalModel.For(resolved).Start(start) };
     }
 
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
         var resolved = resolveJob(state);
         var trained = CountTrainedRounds(state);
@@ -69,10 +69,10 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
         if (IsFinished(state, trained))
             return null;
         var step = new TrainingStep(resolved, trained + 1, state.Weights);
-        return job.HasNoise ? step with { Sets = TestFollows.ChooseTraining(job, state) } : step;
+        return job.HasNoise ? step with { Sets = HeldOutTestDecision.ChooseTraining(job, state) } : step;
     }
 
-    public State Update(State state, OpenSum sum)
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var resolved = resolveJob(state);
         if (IsTestDue(state))
@@ -86,11 +86,11 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
         return state with { Weights = next, Loss = ReadLoss(state, sum) };
     }
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         if (state.Find<TestsSoFar>() is { Failed: > 0 } tests)
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
-                + $"training have no metrics: a hospital could not apply the model. {EvaluateModel.FailureCause}");
+                + $"training have no metrics: a hospital could not apply the model. {ModelEvaluationStage.FailureCause}");
         result = state.Find<ScriptRounds>()?.AddWarnings(result) ?? result;
         result = ReportModelSelection(state, result);
         result = result.WithWeights(resolveJob(state), state.Weights);
@@ -98,13 +98,13 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
         return selection is { KeepsBest: true } ? result.WithKeptRound(selection.Round) : result;
     }
 
-    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds)
+    public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds)
     {
         var resolved = resolveJob(state);
-        result = TrainingReview.AddTo(result, resolved, rounds);
+        result = TrainingDiagnostics.AddTo(result, resolved, rounds);
         if (result.SecureAggregation is not { } security)
             return result;
-        var ringBits = TrainingCode.ChooseRingBits(resolved, RoundSummary.CountInvited(rounds));
+        var ringBits = TrainingEncoding.ChooseRingBits(resolved, RoundSummary.CountInvited(rounds));
         return result with { SecureAggregation = security with { RingBits = ringBits } };
     }
 
@@ -126,25 +126,25 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
         return GlobalModel.Of(weights, element: model.Element);
     }
 
-    private static int CountTrainedRounds(State state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
+    private static int CountTrainedRounds(AnalysisState state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
 
-    private double ReadLoss(State state, OpenSum sum)
+    private double ReadLoss(AnalysisState state, DecryptedSum sum)
     {
         if (!job.HasNoise || !job.Model.IsNetwork)
             return sum.Decoded.Loss;
-        var total = SideTotals.Decode(job.StepLength - 1, job.Noise!, job.SecureAggregation.Range, sum.Decoded);
+        var total = AuxiliaryTotals.Decode(job.StepLength - 1, job.Noise!, job.SecureAggregation.Range, sum.Decoded);
         return GradientAndLoss.ReadLoss(job.Model, total / state.Find<NoisyCounts>()!.CountIn(sum));
     }
 
     private int CountTests() => Enumerable.Range(0, job.Rounds + 1).Count(job.IsTestedAfter);
 
-    private bool IsTestDue(State state)
+    private bool IsTestDue(AnalysisState state)
     {
         var trained = CountTrainedRounds(state);
         return state.Find<TestsSoFar>()?.LastRound != trained && resolveJob(state).IsTestedAfter(trained);
     }
 
-    private State ApplyTestResult(TrainingJob resolved, State state, OpenSum sum)
+    private AnalysisState ApplyTestResult(TrainingJob resolved, AnalysisState state, DecryptedSum sum)
     {
         var round = CountTrainedRounds(state);
         var totals = sum.Totals.AsSpan();
@@ -168,7 +168,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
         return state.DropKept();
     }
 
-    private static State SelectModel(TrainingJob resolved, State state, Metrics metrics, int round)
+    private static AnalysisState SelectModel(TrainingJob resolved, AnalysisState state, Metrics metrics, int round)
     {
         var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
         var metric = resolved.Metric;
@@ -210,7 +210,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
         return FormattableString.Invariant($"the model's weights (at most {count:#,0})");
     }
 
-    private JobResult ReportModelSelection(State state, JobResult result)
+    private JobResult ReportModelSelection(AnalysisState state, JobResult result)
     {
         if (!job.Evaluation.Selects)
             return result;
@@ -235,18 +235,19 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> res
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)
-            throw new FaultException(Divergence.Fault("Training diverged at all hospitals."));
+            throw new FaultException(DivergenceAdvice.Fault("Training diverged at all hospitals."));
         try
         {
             return NextGlobalModel.For(resolved).Advance(model, sum);
         }
         catch (FaultException e) when (resolved.Model.IsScript)
         {
-            throw new FaultException(e.Faults[0] with { Where = "job.model.run", Fix = Divergence.ChecksOfScripts });
+            throw new FaultException(
+                e.Faults[0] with { Where = "job.model.run", Fix = DivergenceAdvice.ChecksOfScripts });
         }
     }
 
-    private bool IsFinished(State state, int rounds) =>
+    private bool IsFinished(AnalysisState state, int rounds) =>
         rounds >= job.Rounds || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
 
     /// <param name="LastRound">The training round whose model was tested last.</param>

@@ -8,7 +8,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Learning.Training;
 
 /// <summary>One round of federated learning: each hospital trains the global model on its own patients, and contributes
-/// its model update to a secure sum. <see cref="HospitalRound"/> computes that update.</summary>
+/// its model update to a secure sum. <see cref="LocalUpdate"/> computes that update.</summary>
 public sealed record TrainingStep : Step
 {
     /// <param name="job">The job, with its features fixed.</param>
@@ -33,7 +33,7 @@ public sealed record TrainingStep : Step
 
     public override int Length => Noise?.Dimension ?? Job.Model.Layout.Length;
 
-    public override FixedPointCode ChooseCode(int hospitals) => TrainingCode.Choose(Job, hospitals);
+    public override FixedPointEncoding ChooseCode(int hospitals) => TrainingEncoding.Choose(Job, hospitals);
 
     public override Fault? FindFault()
     {
@@ -66,8 +66,9 @@ public sealed record TrainingStep : Step
             () => new GradientQuery(new RowModel(Job.Model, point.Span), AveragesRows: Job.Privacy.DerivesClip));
     }
 
-    public override ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop) =>
-        new HospitalRound(this, input).MakeUpdateAsync(encoded, stop);
+    public override ValueTask<StepOutcome> AnswerAsync(
+        StepInput input, Memory<byte> encoded, CancellationToken cancellationToken) =>
+        new LocalUpdate(this, input).MakeUpdateAsync(encoded, cancellationToken);
 
     public override ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) =>
         Job.Model.Layout.NameTensors(sum.TensorsBeyond);

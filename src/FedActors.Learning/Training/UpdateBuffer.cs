@@ -11,19 +11,19 @@ namespace FedActors.Learning.Training;
 internal readonly struct UpdateBuffer : IDisposable
 {
     // Large buffers do not come from the pool. The pool rounds lengths up to powers of two and keeps returned buffers.
-    private const int LongestRented = 1 << 25;
+    private const int MaxRentedLength = 1 << 25;
 
     private readonly byte[]? _rented;
 
-    public UpdateBuffer(ModelLayout layout, UpdateCode code, Memory<byte> encoded)
+    public UpdateBuffer(ModelLayout layout, UpdateEncoding encoding, Memory<byte> encoded)
     {
         var length = layout.Element.Size() * layout.Length;
-        var room = code.ValueBytes * layout.Length;
+        var room = encoding.ValueBytes * layout.Length;
         if (length <= room)
         {
             Bytes = encoded.Slice(room - length, length);
         }
-        else if (length > LongestRented)
+        else if (length > MaxRentedLength)
         {
             Bytes = new byte[length];
         }

@@ -1,7 +1,8 @@
 //  From a trainer's update to its bytes
 //      take out the running statistics -> shorten the rest -> encode, block by block.
 //  Statistics: travel among the details, with the range of a model's numbers. Their places among the values hold 0. So
-//            a large variance shortens no update, and no optimiser sees it. With noise, they are not sent.
+//            a large variance shortens no update, and no optimiser sees it. With differential privacy, they are not
+//            sent.
 //  Shortens: an update with a coordinate beyond the range, with one factor for all coordinates. This keeps the update's
 //            direction. Otherwise, with a small range, the sum would show the signs of single parties' coordinates.
 //  Memory:   one block. The update may lie in the buffer that receives its encoding: UpdateBuffer.cs.
@@ -16,9 +17,9 @@ namespace FedActors.Learning.Training;
 
 /// <summary>Brings one hospital's update into the range of a code, and encodes it.</summary>
 /// <param name="layout">The tensors of the update.</param>
-/// <param name="code">The round's code.</param>
+/// <param name="encoding">The round's code.</param>
 /// <param name="model">The round's model.</param>
-public sealed class UpdateEncoder(ModelLayout layout, UpdateCode code, GlobalModel model)
+public sealed class UpdateEncoder(ModelLayout layout, UpdateEncoding encoding, GlobalModel model)
 {
     private const int Block = 1 << 13;
 
@@ -26,11 +27,11 @@ public sealed class UpdateEncoder(ModelLayout layout, UpdateCode code, GlobalMod
     /// <param name="element">The type of the update's numbers.</param>
     /// <param name="update">All finite. Its content is destroyed.</param>
     /// <param name="details">The weight, and what the training says about itself.</param>
-    /// <param name="encoded">Length <see cref="UpdateCode.Bytes"/>; overwritten.</param>
+    /// <param name="encoded">Length <see cref="UpdateEncoding.Bytes"/>; overwritten.</param>
     /// <returns>The tensors that exceeded their range, as indexes in <see cref="ModelLayout.Tensors"/>.</returns>
     public ImmutableArray<int> Encode(ElementType element, Span<byte> update, UpdateDetails details, Span<byte> encoded)
     {
-        var range = code.GetRange(details.Weight);
+        var range = encoding.GetRange(details.Weight);
         var statistics = new List<double>();
         var beyond = ImmutableArray.CreateBuilder<int>();
         var largest = 0.0;
@@ -40,7 +41,7 @@ public sealed class UpdateEncoder(ModelLayout layout, UpdateCode code, GlobalMod
             var numbers = update[element.Locate(tensor.Offset, tensor.Length)];
             if (tensor.IsStatistic)
             {
-                if (code.DescribesTraining && !CollectStatistics(tensor, element, numbers, statistics))
+                if (encoding.DescribesTraining && !CollectStatistics(tensor, element, numbers, statistics))
                     beyond.Add(index);
                 numbers.Clear();
                 continue;
@@ -55,9 +56,9 @@ public sealed class UpdateEncoder(ModelLayout layout, UpdateCode code, GlobalMod
         var factor = isShortened ? Math.BitDecrement(range / largest) : 1;
         WriteValues(element, update, factor, details.Weight, encoded);
         var tensors = beyond.ToImmutable();
-        if (code.DescribesTraining)
+        if (encoding.DescribesTraining)
             details = details with { IsShortened = isShortened, Statistics = [.. statistics], TensorsBeyond = tensors };
-        code.WriteDetails(details, encoded);
+        encoding.WriteDetails(details, encoded);
         return tensors;
     }
 
@@ -97,7 +98,7 @@ public sealed class UpdateEncoder(ModelLayout layout, UpdateCode code, GlobalMod
             var values = block.AsSpan(0, Math.Min(Block, layout.Length - at));
             element.Read(update[element.Locate(at, values.Length)], values);
             TensorPrimitives.Multiply(values, factor, values);
-            code.WriteValues(at, values, weight, encoded);
+            encoding.WriteValues(at, values, weight, encoded);
         }
     }
 }

@@ -17,7 +17,7 @@ using FedActors.Tables.Numerics;
 namespace FedActors.Learning.TuningFree;
 
 /// <summary>Trains a perceptron or a PyTorch network. Its layers should have inputs of about the size 1.</summary>
-internal sealed class AdamDescent(TrainingJob job) : Descent(job)
+internal sealed class AdamDescent(TrainingJob job) : GradientDescent(job)
 {
     // A shorter clip would take the size of their errors from most patients, and so spoil the risks.
     private const double Clip = 4;
@@ -40,28 +40,30 @@ internal sealed class AdamDescent(TrainingJob job) : Descent(job)
 
     private ModelLayout Layout => Job.Model.Layout;
 
-    protected override double CountUsefulSteps(State state) => MeasureSignalToNoise(state) / SignalToNoisePerStep;
+    protected override double CountUsefulSteps(AnalysisState state) =>
+        MeasureSignalToNoise(state) / SignalToNoisePerStep;
 
-    protected override void Initialize(State state, Span<double> weights)
+    protected override void Initialize(AnalysisState state, Span<double> weights)
     {
         if (Job.Model.IsNetwork)
             return;
-        new StandardPerceptron(Layout, state).MapBack(weights);
+        new PerceptronPreconditioner(Layout, state).MapBack(weights);
         weights[^1] += state.Find<TargetScale>()?.Centre ?? 0;
     }
 
-    protected override IQuestion CreateQuestion(State state)
+    protected override IQuestion CreateQuestion(AnalysisState state)
     {
         if (Job.Model.IsNetwork)
             return ModelQuestion.CreateNetworkStep(Job, ReadWeights, Clip, unit: 1);
-        var perceptron = new StandardPerceptron(Layout, state);
+        var perceptron = new PerceptronPreconditioner(Layout, state);
         return Job.CreateQuestion(
             state, Weights, () => perceptron.CreateQuery(new RowModel(Job.Model, ReadWeights()), Clip));
 
         double[] ReadWeights() => Job.ReadWeights(state.Weights);
     }
 
-    protected override State Move(State state, NoisyMeans gradient, Span<double> weights, Span<double> memory)
+    protected override AnalysisState Move(
+        AnalysisState state, NoisyMeans gradient, Span<double> weights, Span<double> memory)
     {
         var means = memory[..Weights];
         var squares = memory[Weights..];
@@ -83,7 +85,7 @@ internal sealed class AdamDescent(TrainingJob job) : Descent(job)
         if (Job.Model.IsNetwork)
             state = state with { Loss = GradientAndLoss.ReadLoss(Job.Model, gradient.Values[^1]) };
         else
-            new StandardPerceptron(Layout, state).MapBack(change);
+            new PerceptronPreconditioner(Layout, state).MapBack(change);
         TensorPrimitives.Subtract(weights, change, weights);
         return state;
     }

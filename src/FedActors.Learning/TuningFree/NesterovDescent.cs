@@ -18,7 +18,7 @@ using FedActors.Learning.Trainers;
 namespace FedActors.Learning.TuningFree;
 
 /// <summary>Trains a logistic, softmax or linear regression.</summary>
-internal sealed class NesterovDescent(TrainingJob job) : Descent(job)
+internal sealed class NesterovDescent(TrainingJob job) : GradientDescent(job)
 {
     private const double Momentum = 0.8;
 
@@ -28,13 +28,13 @@ internal sealed class NesterovDescent(TrainingJob job) : Descent(job)
     // Beyond this ratio of signal to noise for the root of the weights, the clip of classes grows, up to its double.
     private const double AmpleSignal = 60;
 
-    private static readonly Pace OfRisks = new(Clip: 1 / 3.0, ScoreNoise: 1.2, LongestStep: 64);
-    private static readonly Pace OfClasses = new(Clip: 0.47, ScoreNoise: 1.85, LongestStep: 32);
-    private static readonly Pace OfNumbers = new(Clip: 1.25, ScoreNoise: 1.2, LongestStep: 4);
+    private static readonly StepSizeState OfRisks = new(Clip: 1 / 3.0, ScoreNoise: 1.2, LongestStep: 64);
+    private static readonly StepSizeState OfClasses = new(Clip: 0.47, ScoreNoise: 1.85, LongestStep: 32);
+    private static readonly StepSizeState OfNumbers = new(Clip: 1.25, ScoreNoise: 1.2, LongestStep: 4);
 
     protected override double Tail => 0.6;
 
-    private Pace Constants => Job.Model.Kind switch
+    private StepSizeState Constants => Job.Model.Kind switch
     {
         ModelKind.LinearRegression => OfNumbers,
         ModelKind.Softmax => OfClasses,
@@ -44,23 +44,24 @@ internal sealed class NesterovDescent(TrainingJob job) : Descent(job)
     // For a mean gradient in units of the clip.
     private double LongestStep => Constants.LongestStep * Constants.Clip;
 
-    protected override double CountUsefulSteps(State state) =>
+    protected override double CountUsefulSteps(AnalysisState state) =>
         Constants.ScoreNoise * (1 - Momentum) * MeasureSignalToNoise(state) / LongestStep;
 
-    protected override void Initialize(State state, Span<double> weights)
+    protected override void Initialize(AnalysisState state, Span<double> weights)
     {
         if (state.Find<TargetScale>() is { } target)
             weights[^1] = target.Centre;
     }
 
-    protected override IQuestion CreateQuestion(State state) =>
+    protected override IQuestion CreateQuestion(AnalysisState state) =>
         ChoosePreconditioner(state).CreateQuestion(Job, state, () => LookAhead(state), ChooseClip(state));
 
-    protected override State Move(State state, NoisyMeans gradient, Span<double> weights, Span<double> memory)
+    protected override AnalysisState Move(
+        AnalysisState state, NoisyMeans gradient, Span<double> weights, Span<double> memory)
     {
         var velocity = memory[..Weights];
         var last = memory[Weights..];
-        var brake = state.Find<Brake>()?.Factor ?? 1;
+        var brake = state.Find<Damping>()?.Factor ?? 1;
         if (Opposes(gradient, last))
         {
             brake /= 2;
@@ -75,20 +76,20 @@ internal sealed class NesterovDescent(TrainingJob job) : Descent(job)
         TensorPrimitives.Multiply(velocity, Momentum, velocity);
         TensorPrimitives.MultiplyAdd(change, -length, velocity, velocity);
         TensorPrimitives.Add(weights, velocity, weights);
-        return state.With(new Brake(brake));
+        return state.With(new Damping(brake));
     }
 
     // Whether the last step has overshot: without their noise, the two gradients have a cosine below -1/2.
     private static bool Opposes(NoisyMeans gradient, ReadOnlySpan<double> last)
     {
         var ofNoise = last.Length * gradient.Noise * gradient.Noise;
-        var now = Math.Max(0, EightLanes.Dot(gradient.Values, gradient.Values) - ofNoise);
-        var before = Math.Max(0, EightLanes.Dot(last, last) - ofNoise);
+        var now = Math.Max(0, DeterministicSum.Dot(gradient.Values, gradient.Values) - ofNoise);
+        var before = Math.Max(0, DeterministicSum.Dot(last, last) - ofNoise);
         var error = gradient.Noise * Math.Sqrt(ofNoise + now + before);
-        return EightLanes.Dot(gradient.Values, last) < -Math.Sqrt(now * before) / 2 - Clear * error;
+        return DeterministicSum.Dot(gradient.Values, last) < -Math.Sqrt(now * before) / 2 - Clear * error;
     }
 
-    private double ChooseClip(State state)
+    private double ChooseClip(AnalysisState state)
     {
         if (Job.Model.Kind != ModelKind.Softmax)
             return Constants.Clip;
@@ -96,7 +97,7 @@ internal sealed class NesterovDescent(TrainingJob job) : Descent(job)
     }
 
     // Nesterov's method takes the gradient where the momentum leads.
-    private double[] LookAhead(State state)
+    private double[] LookAhead(AnalysisState state)
     {
         var model = state.Weights.As(Job.Model.Layout);
         var ahead = new double[Weights];
@@ -104,15 +105,15 @@ internal sealed class NesterovDescent(TrainingJob job) : Descent(job)
         return ahead;
     }
 
-    private StandardInputs ChoosePreconditioner(State state) =>
-        new(Job.Model, state.Find<Locations>()!.Inputs, state.Find<TargetScale>()?.Spread ?? 1);
+    private LinearPreconditioner ChoosePreconditioner(AnalysisState state) =>
+        new(Job.Model, state.Find<InputLocationScales>()!.Inputs, state.Find<TargetScale>()?.Spread ?? 1);
 
     /// <param name="Clip">The longest preconditioned gradient of a patient.</param>
     /// <param name="ScoreNoise">The deviation that all steps together add to a typical score, at most.</param>
     /// <param name="LongestStep">The limit if there is little noise.</param>
-    private sealed record Pace(double Clip, double ScoreNoise, double LongestStep);
+    private sealed record StepSizeState(double Clip, double ScoreNoise, double LongestStep);
 
     /// <param name="Factor">Shortens the steps. It halves whenever a step has overshot.</param>
     [StatePart("brake")]
-    private sealed record Brake(double Factor);
+    private sealed record Damping(double Factor);
 }

@@ -27,7 +27,7 @@ public sealed class FinishedModel
     /// <exception cref="FaultException">FA-4008: the result has no model, or the model was changed.</exception>
     public FinishedModel(JobResult result, Func<Stream> openWeights)
     {
-        Variables = KeptVariables.Of(result).Definitions;
+        Variables = StoredVariables.Of(result).Definitions;
         _score = result.Score;
         if (_score is not null)
             return;
@@ -66,10 +66,10 @@ public sealed class FinishedModel
     public ReadOnlyMemory<byte> Graph { get; }
 
     /// <summary>Null for a regression.</summary>
-    public ModelFacts? Facts => _model?.ToFacts();
+    public ModelMetadata? Facts => _model?.ToFacts();
 
     /// <summary>The variables that the model may use.</summary>
-    public ImmutableArray<Definition> Variables { get; }
+    public ImmutableArray<NamedExpression> Variables { get; }
 
     /// <summary>A job's own settings with this model. A regression becomes their prediction.</summary>
     /// <param name="own">The settings with the <see cref="IFinishedSection"/> that names the model.</param>

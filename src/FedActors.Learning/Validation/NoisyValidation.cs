@@ -12,19 +12,19 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Validation;
 
-/// <summary>The analysis <c>validate</c> with noise. Its own sum counts the patients by outcome. If they suffice, the
-/// <see cref="NoisyTest"/> of a training follows.</summary>
+/// <summary>The analysis <c>validate</c> with differential privacy. Its own sum counts the patients by outcome. If they
+/// suffice, the <see cref="NoisyTest"/> of a training follows.</summary>
 internal sealed class NoisyValidation : IAnalysis
 {
     private const int CountParts = 1;
 
-    private readonly IValidated _validated;
+    private readonly IValidationSubject _validated;
     private readonly double? _threshold;
     private readonly NoisyCohort _cohort;
 
     /// <param name="selection">With the rules of <paramref name="validated"/>.</param>
     /// <exception cref="FaultException">The job has a part that no proof covers.</exception>
-    public NoisyValidation(ValidateSettings settings, JobContext job, IValidated validated, Selection selection)
+    public NoisyValidation(ValidateSettings settings, JobContext job, IValidationSubject validated, Selection selection)
     {
         if (settings.Thresholds is not null)
             throw NoiseFaults.RefuseUnproven("thresholds", "the net benefit", "Remove the key.");
@@ -44,7 +44,7 @@ internal sealed class NoisyValidation : IAnalysis
         };
     }
 
-    public Disclosure Limits => field ??= new(MostRounds: 1)
+    public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
     {
         Sums = ["counts of patients by outcome, with noise"],
         Noise = [_cohort.PlanNoise(CountParts, rounds: 1)],
@@ -58,18 +58,19 @@ internal sealed class NoisyValidation : IAnalysis
     {
         var test = new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)
         {
-            Longest = new(NoisyTest.MeasureLongest(_validated.Goal, _validated.Subgroups)),
+            MaxVectorLengths = new(NoisyTest.MeasureMaxLengths(_validated.Goal, _validated.Subgroups)),
         };
         return [_cohort, _validated, this, test];
     }
 
-    public Step? NextStep(State state) => state.Sums == 0
+    public Step? NextStep(AnalysisState state) => state.Sums == 0
         ? _cohort.Ask("count", CountParts, _cohort.CreateQuestion(Outcomes, () => new OutcomeCount()))
         : null;
 
-    public State Update(State state, OpenSum sum) => state.With(new Counted([.. sum.Totals], sum.Noise));
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
+        state.With(new Counted([.. sum.Totals], sum.Noise));
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         var counted = state.Find<Counted>()!;
         var outcomes = counted.Outcomes;
@@ -84,18 +85,19 @@ internal sealed class NoisyValidation : IAnalysis
             + $"{Math.Max(0, test.Patients):#,0}. Include more patients, or raise privacy.epsilon.");
     }
 
-    private PatientNeed MeasureNeed(double noise)
+    private RequiredSampleSize MeasureNeed(double noise)
     {
         var needed = ChooseEvaluation(new double[Outcomes], noise).Needed;
-        return IsBinary ? new PatientNeed("for a test", 2 * needed, needed) : new PatientNeed("for a test", needed, 0);
+        return IsBinary ? new RequiredSampleSize("for a test", 2 * needed, needed)
+            : new RequiredSampleSize("for a test", needed, 0);
     }
 
-    private PrivateQuestion? PlanEvaluation(State state)
+    private PrivateQuestion? PlanEvaluation(AnalysisState state)
     {
         var counted = state.Find<Counted>()!;
         var test = ChooseEvaluation(counted.Outcomes, counted.NoiseOfEvaluation);
-        var least = Math.Max(_cohort.Job.MinimumCount, test.Needed);
-        return test.Patients < least ? null : _validated.CreateQuestion(state, test, _cohort.Columns);
+        var min = Math.Max(_cohort.Job.MinimumCount, test.Needed);
+        return test.Patients < min ? null : _validated.CreateQuestion(state, test, _cohort.Columns);
     }
 
     private NoisyTest ChooseEvaluation(double[] outcomes, double noise)

@@ -20,12 +20,12 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
     protected override JobContext AddDefaults(ValidateSettings settings, JobContext job, Func<string, bool> isGiven)
     {
         job = base.AddDefaults(settings, job, isGiven);
-        if (settings.Thresholds?.Order().SequenceEqual(ValidateSettings.UsualThresholds) == true)
+        if (settings.Thresholds?.Order().SequenceEqual(ValidateSettings.DefaultThresholds) == true)
             job = job.WithOwn(settings with { Thresholds = null });
         return settings.Model.Description is null ? job : job.AllowLongRounds(isGiven);
     }
 
-    protected override IEnumerable<IdleSetting> ListIdleSettings(ValidateSettings settings, JobContext job)
+    protected override IEnumerable<UnusedSetting> ListIdleSettings(ValidateSettings settings, JobContext job)
     {
         var idle = base.ListIdleSettings(settings, job);
         var model = settings.Model.Description is { } description ? ModelJson.Parse(description) : null;
@@ -34,7 +34,8 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
         if (model is { IsScript: true })
             return idle;
         string[] keys = model?.Network?.Mask is null ? ["evaluation.minimum-patients"] : [];
-        return idle.Concat(IdleSetting.List("no script tests the model", "name a script's model in model.from", keys));
+        return idle.Concat(
+            UnusedSetting.List("no script tests the model", "name a script's model in model.from", keys));
     }
 
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) => job.HasNoise

@@ -15,7 +15,7 @@ public sealed record ValidateSettings
     public const string SubgroupsKey = "subgroups";
 
     /// <summary>The <see cref="Thresholds"/> of a job that lists none.</summary>
-    public static readonly ImmutableArray<double> UsualThresholds =
+    public static readonly ImmutableArray<double> DefaultThresholds =
         [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
 
     [Setting("The outcome: a column, an expression, or Surv(time, event). A model from model.from brings its own.",
@@ -42,7 +42,7 @@ public sealed record ValidateSettings
     /// <summary>What the columns meant to the regression that <c>model.from</c> names: its
     /// <see cref="Score.Columns"/>.</summary>
     [Caption("The tested model expects")]
-    public ImmutableArray<ColumnMeaning> PredictionColumns { get; init; } = [];
+    public ImmutableArray<ColumnSemantics> PredictionColumns { get; init; } = [];
 
     /// <summary>The <see cref="Score.Baseline"/> of that regression.</summary>
     public BaselineHazard? Baseline { get; init; }
@@ -80,7 +80,7 @@ public sealed record FinishedModelSettings : IFinishedSection
     public ImmutableArray<string> Settings { get; init; } = [];
 
     /// <inheritdoc/>
-    public ModelFacts? ReadModel() => Description is null ? null : ModelJson.Parse(Description).ToFacts();
+    public ModelMetadata? ReadModel() => Description is null ? null : ModelJson.Parse(Description).ToFacts();
 
     public IScriptSection WithScript(TrainingScript script) =>
         this with { Run = script.Run, Settings = script.Settings };
@@ -96,11 +96,11 @@ public sealed record ValidationGoal
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
     [Caption("Specificity at which the sensitivity is given")]
-    public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
+    public double Specificity { get; init; } = EvaluationGoal.DefaultSpecificity;
 
     [Setting("Minimum number of patients for showing a metric of a script.", Minimum = 1, Maximum = 1_000_000)]
     [Caption("Fewest patients for a metric")]
-    public int MinimumPatients { get; init; } = EvaluationPlan.UsualMinimumPatients;
+    public int MinimumPatients { get; init; } = EvaluationPlan.DefaultMinimumPatients;
 
     [Setting("Metrics that the script computes, as in the job that trained the model.",
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]

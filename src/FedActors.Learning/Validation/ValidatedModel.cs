@@ -23,7 +23,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Validation;
 
 /// <summary>The model of a finished training. FedActors applies it, or the script does.</summary>
-internal sealed class ValidatedModel : IValidated, IHeir
+internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 {
     private const string Key = "model.from";
 
@@ -35,7 +35,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public ValidatedModel(ValidateSettings settings, JobContext job)
     {
-        _described = ReadModel(settings.Model, Inheritance.Read(job).Model);
+        _described = ReadModel(settings.Model, WarmStartMetadata.Read(job).Model);
         _job = ReadJob(settings, job, _described);
         _design = _job.Model.Design;
         _dictionary = job.Columns;
@@ -44,7 +44,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             : $"that of job {job.Terms.StartFrom ?? throw RefuseDamage()}";
         SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
         if (_job.Model.IsNetwork)
-            NetworkTerms.RequireFit(_job.Model, _dictionary);
+            NetworkInputs.RequireFit(_job.Model, _dictionary);
         if (settings.Prediction is not null)
             throw SettingFault.Forbid("prediction", "the model predicts");
         var predicted = _job.Model.Network?.Mask?.Column ?? Target.Name;
@@ -74,9 +74,9 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public IJobModel Model => _job;
 
-    public IHeir Heir => this;
+    public IWarmStart WarmStart => this;
 
-    public Disclosure Limits => _job.Disclose(mostRounds: 0) with
+    public AnalysisLimits Limits => _job.Disclose(maxRounds: 0) with
     {
         Columns = _job.Reached.Columns,
         Variables = _job.Reached.Variables,
@@ -94,7 +94,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         var trained = ModelJson.Read(description);
         var design = trained.Design;
         var isSame = design.Completes(_described.Design) && trained.HasWeightsOf(_described.With(design));
-        return isSame ? Inheritance.Write(description.ToJsonString(), earlier) : null;
+        return isSame ? WarmStartMetadata.Write(description.ToJsonString(), earlier) : null;
     }
 
     // The same rows as ModelRows.Usable leaves to a trainer.
@@ -108,12 +108,12 @@ internal sealed class ValidatedModel : IValidated, IHeir
         _design.Matrix.SelectRows(selection);
     }
 
-    public Predictor CreatePredictor(State state, Selection selection) =>
+    public Predictor CreatePredictor(AnalysisState state, Selection selection) =>
         FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
 
     public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
 
-    public PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns) =>
+    public PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest test, QueryColumns columns) =>
         ModelQuestion.CreateTest(_job, state.Weights, test) with { Columns = columns };
 
     public ValueRange RequireRanges()
@@ -125,7 +125,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         return new ValueRange(low, high);
     }
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         var matrix = _design.Matrix;
         foreach (var input in _design.FillsMissing && !_job.Model.IsScript ? matrix.Asked.Variables : [])
@@ -169,7 +169,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         try
         {
             var description = inherited.Length > 0 ? inherited : settings.Description!;
-            ReadingBudget.ReserveLists(JsonElement.Parse(description));
+            ParsingBudget.ReserveLists(JsonElement.Parse(description));
             return ModelJson.Parse(description) with
             {
                 Run = settings.Run,
@@ -221,19 +221,20 @@ internal sealed class ValidatedModel : IValidated, IHeir
         // An input fills a new value, with a warning. A comparison would silently be false for it.
         var takesValues = _design.Inputs.Contains(input.Name) || !declared.Values.Except(input.Values).Any();
         var values = takesValues ? declared.Values : input.Values;
-        ColumnMeaning.Of(declared with { Type = input.Type, Unit = input.Unit, Values = values }).RequireSame(declared);
+        ColumnSemantics.Of(declared with { Type = input.Type, Unit = input.Unit, Values = values })
+            .RequireSame(declared);
     }
 
     private void RequireSameUnit(string column, string unit)
     {
         if (_dictionary.Find(column) is { } declared)
-            ColumnMeaning.Of(declared with { Unit = unit }).RequireSame(declared);
+            ColumnSemantics.Of(declared with { Unit = unit }).RequireSame(declared);
     }
 
     private void RequireSameEncoder(EncodedColumns encoded)
     {
         foreach (var declared in encoded.Columns.Select(_dictionary.Find).OfType<DeclaredColumn>())
-            ColumnMeaning.Of(declared with { Encoder = encoded.Encoder }).RequireSame(declared);
+            ColumnSemantics.Of(declared with { Encoder = encoded.Encoder }).RequireSame(declared);
     }
 
     private DeclaredColumn Declare(string column) => _dictionary.Require(column, $"job.{Key}");

@@ -21,7 +21,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Validation;
 
 /// <summary>A prediction that is an expression, such as a published score.</summary>
-internal sealed class ValidatedScore : IValidated, IHeir
+internal sealed class ValidatedScore : IValidationSubject, IWarmStart
 {
     private readonly JobContext _job;
     private readonly string _targetName;
@@ -35,7 +35,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
 
     // One for each class but the first, and else only one.
     private readonly Expression[] _predictions;
-    private readonly ImmutableArray<ColumnMeaning> _columns;
+    private readonly ImmutableArray<ColumnSemantics> _columns;
 
     public ValidatedScore(ValidateSettings settings, JobContext job)
     {
@@ -77,7 +77,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
 
     public TrainingJob? Finished => null;
 
-    public IHeir Heir => this;
+    public IWarmStart WarmStart => this;
 
     public OutcomeKind Outcome => _target switch
     {
@@ -91,7 +91,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
 
     public TestSubgroups Subgroups { get; }
 
-    public Disclosure Limits => new(MostRounds: 0) { Work = ["tests a prediction"] };
+    public AnalysisLimits Limits => new(MaxRounds: 0) { Work = ["tests a prediction"] };
 
     private IEnumerable<string> TargetColumns => (_survival?.Values ?? [_target]).SelectMany(value => value.Columns);
 
@@ -99,7 +99,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
     {
         var declared = _columns.Select(column => column.Name).ToHashSet();
         return earlier.Score is { } score && score.Columns.All(column => declared.Contains(column.Name))
-            ? Inheritance.Write(SettingsJson.Write(score), earlier)
+            ? WarmStartMetadata.Write(SettingsJson.Write(score), earlier)
             : null;
     }
 
@@ -127,7 +127,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
             "Give a risk. Write plogis(...) around a linear predictor, and divide a percentage by 100.");
     }
 
-    public Predictor CreatePredictor(State state, Selection selection) => (patients, _) =>
+    public Predictor CreatePredictor(AnalysisState state, Selection selection) => (patients, _) =>
     {
         var records = selection.Apply(patients);
         var rows = new Predictions(Predict(records), ReadOutcomes(records));
@@ -140,7 +140,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         Values = [.. Subgroups.BindPlaces(), .. _predictions],
     };
 
-    public PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns) =>
+    public PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest test, QueryColumns columns) =>
         new(columns, test.Length, () => test.CreateQuery(new GivenPrediction(_predictions.Length, !_classes.IsEmpty)));
 
     public ValueRange RequireRanges()
@@ -152,7 +152,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         return NoisyCohort.RequireRange(_target, "target");
     }
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         var target = Outcome == OutcomeKind.Binary && _target is { Column.Values: [_, var yes] }
             ? $"{_targetName} = {yes}"
@@ -172,12 +172,12 @@ internal sealed class ValidatedScore : IValidated, IHeir
             return settings;
         if (job.Start.Inherited.Length > 0)
         {
-            var score = SettingsJson.Read<Score>(Inheritance.Read(job).Model);
+            var score = SettingsJson.Read<Score>(WarmStartMetadata.Read(job).Model);
             return settings with { Prediction = score.Prediction, Baseline = score.Baseline, Classes = score.Classes };
         }
         var terms = settings.PredictionColumns.Select(column => $"is.na({Syntax.QuoteName(column.Name)})");
         var standIn = $"plogis({string.Join(" + ", terms)})";
-        ReadingBudget.Reserve(2.0 * sizeof(char) * standIn.Length * (settings.Classes?.Length ?? 1));
+        ParsingBudget.Reserve(2.0 * sizeof(char) * standIn.Length * (settings.Classes?.Length ?? 1));
         if (settings.Classes is { } classes)
             standIn = $"{Score.Several}({string.Join(", ", classes.Skip(1).Select(_ => standIn))})";
         return settings with { Prediction = standIn };
@@ -188,7 +188,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
 
     private double FindClass(double level) => level < 0 ? -1 : _classes.IndexOf(_target.Levels[(int)level]);
 
-    private double[] Predict(Records records)
+    private double[] Predict(PatientRecords records)
     {
         var parts = Array.ConvertAll(_predictions, part => part.Evaluate(records));
         if (_classes.IsEmpty)
@@ -210,7 +210,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         BaselineHazard.CheckTimes(_baseline.Times, _survival.Time, _job.Columns);
     }
 
-    private Outcomes ReadOutcomes(Records records)
+    private Outcomes ReadOutcomes(PatientRecords records)
     {
         var labels = _target.Evaluate(records);
         if (_survival is var (start, time, _))
@@ -221,7 +221,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
     }
 
     // An undeclared column is no fault here, because the job may name another target.
-    private static void RequireSameMeaning(ImmutableArray<ColumnMeaning> meanings, DataDictionary dictionary)
+    private static void RequireSameMeaning(ImmutableArray<ColumnSemantics> meanings, DataDictionary dictionary)
     {
         foreach (var meaning in meanings)
         {

@@ -18,12 +18,12 @@ namespace FedActors.Learning.Validation;
 /// Validation.md.</summary>
 internal sealed class ValidationJob
 {
-    private const int MostDecisions = 100;
+    private const int MaxDecisions = 100;
 
     private readonly JobContext _job;
     private readonly ValidateSettings _settings;
     private readonly ValidationGoal _test;
-    private readonly IValidated _validated;
+    private readonly IValidationSubject _validated;
     private readonly Selection _selection = new();
     private readonly double[] _decisions;
 
@@ -46,51 +46,53 @@ internal sealed class ValidationJob
         _decisions = ReadDecisions(settings.Thresholds);
     }
 
-    public Sequence ComposeWithNoise() =>
+    public AnalysisSequence ComposeWithNoise() =>
         new(new NoisyValidation(_settings, _job, _validated, _selection).ListParts().Append(DeclareSubgroups()));
 
-    public Sequence Compose()
+    public AnalysisSequence Compose()
     {
-        var cohort = new CountCohort(_job, _selection, _validated.Finished is null ? null : _validated.Limits.Columns);
-        return new Sequence(ListExactParts(cohort).Prepend(cohort));
+        var cohort =
+            new CohortCountStage(_job, _selection, _validated.Finished is null ? null : _validated.Limits.Columns);
+        return new AnalysisSequence(ListExactParts(cohort).Prepend(cohort));
     }
 
-    private IEnumerable<IAnalysis> ListExactParts(CountCohort cohort)
+    private IEnumerable<IAnalysis> ListExactParts(CohortCountStage cohort)
     {
-        yield return new CheckHospitals(_job, cohort);
+        yield return new DataCheckStage(_job, cohort);
         yield return _validated;
         yield return DeclareSubgroups();
         if (_validated.Outcome != OutcomeKind.Nothing)
         {
-            yield return new MeasureOutcome(_job, state => _validated.CreatePredictor(state, _selection));
-            yield return new EvaluatePredictions(_job, CreateModel, FindObstacle)
+            yield return new OutcomeRangeStage(_job, state => _validated.CreatePredictor(state, _selection));
+            yield return new PredictionEvaluationStage(_job, CreateModel, FindObstacle)
             {
-                Longest = EvaluationQuestion.MeasureLongest(_validated.Goal.Target, [.. _decisions]),
+                MaxVectorLengths = EvaluationQuestion.MeasureMaxLengths(_validated.Goal.Target, [.. _decisions]),
             };
         }
 
         if (_validated.Finished is { Model.IsBuiltIn: false })
-            yield return new Publication(new Disclosure(MostRounds: 0),
+            yield return new PublicationStage(new AnalysisLimits(MaxRounds: 0),
                 (state, result) => FinalPredictions.WarnOfUntested(result, state, cohort.Read(state).Used));
         if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
-            yield return new Sequence(
-                new Calibration(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel).ListParts());
+            yield return new AnalysisSequence(
+                new CalibrationStage(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel)
+                    .ListParts());
         if (_validated.Finished is { Evaluation.Metrics.IsEmpty: false } finished)
-            yield return new EvaluateOwnMetrics(finished, _ => finished);
-        yield return new EvaluateSubgroups(_job, _validated.Subgroups, _validated.Goal.Target, CreateModel)
+            yield return new CustomMetricsStage(finished, _ => finished);
+        yield return new SubgroupEvaluationStage(_job, _validated.Subgroups, _validated.Goal.Target, CreateModel)
         {
             OwnMetrics = _validated.Finished?.OwnMetrics ?? _test.Metrics,
-            OwnSumsIn = state => _validated.Finished is { } model ? EvaluateOwnMetrics.Read(model, state) : [],
+            OwnSumsIn = state => _validated.Finished is { } model ? CustomMetricsStage.Read(model, state) : [],
         };
     }
 
-    private Publication DeclareSubgroups() =>
+    private PublicationStage DeclareSubgroups() =>
         new(_validated.Subgroups.Limits, (_, result) => _validated.Subgroups.AddLabels(result));
 
-    private static string? FindObstacle(State state, EvaluationSums? sums) =>
-        EvaluatePredictions.DescribeFailures(sums?.Failures, "Its predictions are not finite.");
+    private static string? FindObstacle(AnalysisState state, EvaluationSums? sums) =>
+        PredictionEvaluationStage.DescribeFailures(sums?.Failures, "Its predictions are not finite.");
 
-    private EvaluatedModel CreateModel(State state)
+    private EvaluatedModel CreateModel(AnalysisState state)
     {
         var predict = _validated.CreatePredictor(state, _selection);
         // A script without a target has only its own metrics.
@@ -110,22 +112,22 @@ internal sealed class ValidationJob
     private static double[] ReadDecisions(ImmutableArray<double>? thresholds)
     {
         if (thresholds is not { } given)
-            return [.. ValidateSettings.UsualThresholds];
+            return [.. ValidateSettings.DefaultThresholds];
 
         double[] risks = [.. given.Distinct().Order()];
         // A finer threshold could aim at one patient's risk.
         var areRoundRisks = Array.TrueForAll(risks, risk => risk is > 0 and < 1 && Math.Round(risk, 3) == risk);
-        if (risks.Length > MostDecisions || !areRoundRisks)
+        if (risks.Length > MaxDecisions || !areRoundRisks)
             throw SettingFault.Refuse(
                 InputFaults.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
-                $"List up to {MostDecisions} numbers between 0 and 1, with up to three decimals.");
+                $"List up to {MaxDecisions} numbers between 0 and 1, with up to three decimals.");
         return risks;
     }
 }
 
 /// <summary>What a validation tests. As a part of the job it asks nothing, and says in the result what was tested.
 /// </summary>
-internal interface IValidated : IAnalysis
+internal interface IValidationSubject : IAnalysis
 {
     OutcomeKind Outcome { get; }
 
@@ -139,19 +141,20 @@ internal interface IValidated : IAnalysis
     /// <summary>Adds the values that it needs, and the groups of its outcome.</summary>
     void AddTo(Selection selection);
 
-    Predictor CreatePredictor(State state, Selection selection);
+    Predictor CreatePredictor(AnalysisState state, Selection selection);
 
-    /// <summary>For a job with noise: what its test reads.</summary>
+    /// <summary>For a job with differential privacy: what its test reads.</summary>
     QueryColumns DeclareColumns();
 
-    /// <summary>For a job with noise: the question of its test.</summary>
-    PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns);
+    /// <summary>For a job with differential privacy: the question of its test.</summary>
+    PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest test, QueryColumns columns);
 
-    /// <summary>For a job with noise: the range of the target, in the units of the predictions.</summary>
+    /// <summary>For a job with differential privacy: the range of the target, in the units of the
+    /// predictions.</summary>
     /// <exception cref="FaultException">The dictionary does not bound the target, or a risk.</exception>
     ValueRange RequireRanges();
 
-    Step? IAnalysis.NextStep(State state) => null;
+    Step? IAnalysis.NextStep(AnalysisState state) => null;
 
-    State IAnalysis.Update(State state, OpenSum sum) => state;
+    AnalysisState IAnalysis.Update(AnalysisState state, DecryptedSum sum) => state;
 }

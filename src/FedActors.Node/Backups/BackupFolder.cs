@@ -73,13 +73,13 @@ internal sealed class BackupFolder : IDisposable
     }
 
     /// <summary>The file at this place of <see cref="BackupManifest.Settings"/>.</summary>
-    public string LocateSetting(int place) => Path.Combine(_root, $"setting-{place}");
+    public string LocateSetting(int index) => Path.Combine(_root, $"setting-{index}");
 
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
     public void Seal(BackupManifest manifest, string file, string passphrase)
     {
         File.WriteAllBytes(ManifestFile, MembershipJson.Write(manifest));
-        using var archive = NamelessFile.Create(_outer);
+        using var archive = AnonymousTempFile.Create(_outer);
         ZipFile.CreateFromDirectory(_root, archive, CompressionLevel.Fastest, includeBaseDirectory: false);
         archive.Position = 0;
         WriteWhole(file, encrypted => BackupCipher.Encrypt(archive, encrypted, passphrase));
@@ -90,7 +90,7 @@ internal sealed class BackupFolder : IDisposable
     /// <exception cref="IOException">The file cannot be read, or the folder cannot be written.</exception>
     public BackupManifest Open(string file, string passphrase)
     {
-        using var archive = NamelessFile.Create(_outer);
+        using var archive = AnonymousTempFile.Create(_outer);
         using (var encrypted = File.OpenRead(file))
             BackupCipher.Decrypt(encrypted, archive, passphrase, file);
         ZipFile.ExtractToDirectory(archive, _root);

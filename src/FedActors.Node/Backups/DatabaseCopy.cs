@@ -16,7 +16,7 @@ internal static class DatabaseCopy
     /// <summary>Writes nothing if the node has no SQLite file yet.</summary>
     /// <exception cref="IOException">PostgreSQL's program is missing, or has failed.</exception>
     /// <exception cref="SqliteException">The file cannot be read.</exception>
-    public static void Write(NodePlan node, string copy)
+    public static void Write(NodeOptions node, string copy)
     {
         if (node.Storage.Postgresql is { } server)
         {
@@ -35,11 +35,11 @@ internal static class DatabaseCopy
 
     /// <summary>Fills an empty database on a server, in one transaction.</summary>
     /// <exception cref="IOException">PostgreSQL's program is missing, or has failed.</exception>
-    public static void Load(string copy, PostgresPlan server) =>
+    public static void Load(string copy, PostgresOptions server) =>
         Run("pg_restore", server, "--single-transaction", "--no-owner", "--no-privileges", "--dbname=", copy);
 
     // The login travels in the environment, because every user can read a command line.
-    private static void Run(string program, PostgresPlan server, params string[] arguments)
+    private static void Run(string program, PostgresOptions server, params string[] arguments)
     {
         var start = new ProcessStartInfo(program, ["--no-password", .. arguments]) { RedirectStandardError = true };
         start.Environment["PGHOST"] = server.Host;

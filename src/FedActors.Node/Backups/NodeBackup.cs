@@ -24,7 +24,7 @@ public static class NodeBackup
     /// <param name="file">A new file.</param>
     /// <exception cref="FaultException">FA-8400: no backup was written. Other faults: a part of the node is damaged.
     /// </exception>
-    public static BackupManifest Write(NodePlan node, string file, string passphrase, TimeProvider clock)
+    public static BackupManifest Write(NodeOptions node, string file, string passphrase, TimeProvider clock)
     {
         if (File.Exists(file))
             throw Fail("The file exists, and may be the only backup", file, "Give --out a new name.");
@@ -36,8 +36,8 @@ public static class NodeBackup
             PrivateFile.MakeFolder(node.Data);
             using var folder = new BackupFolder(node.Data);
             BackupFolder.Copy(node.File, folder.NodeFile);
-            foreach (var (place, path) in manifest.Settings.Index())
-                BackupFolder.Copy(Locate(node.File, path), folder.LocateSetting(place));
+            foreach (var (index, path) in manifest.Settings.Index())
+                BackupFolder.Copy(Locate(node.File, path), folder.LocateSetting(index));
             CopyIdentity(node, folder);
             // The journal comes first. The ledger and the record then have everything that the journal has.
             DatabaseCopy.Write(node, folder.Database);
@@ -57,7 +57,7 @@ public static class NodeBackup
     internal static string Locate(string nodeFile, string path) =>
         Path.Combine(Path.GetDirectoryName(Path.GetFullPath(nodeFile))!, path);
 
-    private static IEnumerable<string> ListNamedFiles(NodePlan node) => NodeFile.ListSettings(node.File)
+    private static IEnumerable<string> ListNamedFiles(NodeOptions node) => NodeFile.ListSettings(node.File)
         .Where(setting => NamesFile(setting.Key) && File.Exists(Locate(node.File, setting.Value)))
         .Select(setting => setting.Value).Distinct();
 
@@ -65,18 +65,18 @@ public static class NodeBackup
         key.EndsWith("-file", StringComparison.Ordinal) || KeysOfFiles.Contains(key.Split('.')[^1]);
 
     // The identity's folder may hold other things too.
-    private static void CopyIdentity(NodePlan node, BackupFolder folder)
+    private static void CopyIdentity(NodeOptions node, BackupFolder folder)
     {
         foreach (var file in new IdentityFolder(node.Identity).Files)
             BackupFolder.Copy(file, Path.Combine(folder.Identity, Path.GetFileName(file)));
     }
 
-    private static void CopyHospital(NodePlan node, BackupFolder folder, TimeProvider clock)
+    private static void CopyHospital(NodeOptions node, BackupFolder folder, TimeProvider clock)
     {
         foreach (var part in PlainParts)
             BackupFolder.Copy(Path.Combine(node.Data, part), Path.Combine(folder.Data, part));
         CopyJobs(node, folder);
-        new StudyBookFile(node.Data).CopyTo(new StudyBookFile(folder.Data));
+        new StudyLogFile(node.Data).CopyTo(new StudyLogFile(folder.Data));
         new ReleaseFile(node.Data, clock).CopyTo(new ReleaseFile(folder.Data, clock));
         if (node.Hospital!.Privacy?.Ledger is not { } ledger)
             return;
@@ -87,7 +87,7 @@ public static class NodeBackup
             throw new FaultException(damage);
     }
 
-    private static void CopyJobs(NodePlan node, BackupFolder folder)
+    private static void CopyJobs(NodeOptions node, BackupFolder folder)
     {
         var jobs = new JobFolder(Path.Combine(node.Data, JobFolder.Name));
         var copy = new JobFolder(Path.Combine(folder.Data, JobFolder.Name));
@@ -102,7 +102,7 @@ public static class NodeBackup
     {
         File.Delete(copy);
         BackupFolder.Copy(ledger, copy);
-        return LedgerReading.Of(copy).Damage?.ToFault(ledger);
+        return LedgerContents.Of(copy).Damage?.ToFault(ledger);
     }
 
     private static FaultException Fail(string why, string file, string fix) =>

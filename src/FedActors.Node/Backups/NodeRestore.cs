@@ -94,17 +94,17 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         }
     }
 
-    private NodePlan ReadNode(BackupFolder backup, BackupManifest manifest)
+    private NodeOptions ReadNode(BackupFolder backup, BackupManifest manifest)
     {
         if (File.Exists(nodeFile))
             RequireSameMember(manifest);
         RestoreSetting(backup.NodeFile, nodeFile);
-        foreach (var (place, path) in manifest.Settings.Index())
-            RestoreSetting(backup.LocateSetting(place), NodeBackup.Locate(nodeFile, path));
+        foreach (var (index, path) in manifest.Settings.Index())
+            RestoreSetting(backup.LocateSetting(index), NodeBackup.Locate(nodeFile, path));
         var node = NodeFile.ReadPlaces(nodeFile);
         RequireSameMember(manifest);
         if (node.Storage.Provider != manifest.Storage)
-            throw Refuse($"The backup has a database of {Names.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
+            throw Refuse($"The backup has a database of {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
                 "Use the same provider. A restore does not convert a database.");
         if (File.Exists(backup.Ledger) != node.Hospital?.Privacy is not null)
             throw Refuse("Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
@@ -118,10 +118,10 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     private void RequireSameMember(BackupManifest manifest)
     {
         var settings = NodeFile.ListSettings(nodeFile).ToDictionary();
-        var folder = settings.GetValueOrDefault("node.identity", IdentityFolder.UsualName);
+        var folder = settings.GetValueOrDefault("node.identity", IdentityFolder.DefaultName);
         var identity = new IdentityFolder(NodeBackup.Locate(nodeFile, folder));
         var hasOtherOwner = File.Exists(identity.KeyFile) && identity.ReadOwner() != manifest.Owner;
-        if (hasOtherOwner || settings.GetValueOrDefault("node.role") != Names.Of(manifest.Owner.Role))
+        if (hasOtherOwner || settings.GetValueOrDefault("node.role") != EnumNames.Of(manifest.Owner.Role))
             throw Refuse($"The backup belongs to '{manifest.Owner.Name}', and this node is another member.", nodeFile,
                 "Give the right backup. Or give --config a path in an empty folder.");
     }
@@ -139,7 +139,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         }
     }
 
-    private bool HasNewerLedger(NodePlan node, BackupFolder backup)
+    private bool HasNewerLedger(NodeOptions node, BackupFolder backup)
     {
         if (node.Hospital?.Privacy is not { Ledger: var path } || ReadLedger(path) is not { } present)
             return false;
@@ -155,7 +155,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
                 + "reconciliation with --epsilon and --delta.");
     }
 
-    private List<string> ListInTheWay(NodePlan node, BackupFolder backup, bool keepsLedger)
+    private List<string> ListInTheWay(NodeOptions node, BackupFolder backup, bool keepsLedger)
     {
         if (node.Storage.Postgresql is { } server && !KeepsDatabase && !PostgresDatabase.IsEmpty(server))
             throw Refuse($"The database '{server.Database}' has tables.", server.Place,
@@ -177,24 +177,24 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         return paths;
     }
 
-    // The marks are made before anything is in place. So no crash leaves an old book without them.
+    // The marks are made before anything is in place. So no crash leaves an old study log without them.
     private void MarkGap(BackupFolder backup, BackupManifest manifest, long? ledgerRecord)
     {
-        var results = new KeptResults(backup.Data);
-        new StudyBookFile(backup.Data).Write(book =>
+        var results = new ResultStore(backup.Data);
+        new StudyLogFile(backup.Data).Write(studyLog =>
         {
-            var jobs = book.Studies.SelectMany(study => study.Jobs).Select(job => job.Name);
+            var jobs = studyLog.Studies.SelectMany(study => study.Jobs).Select(job => job.Name);
             var finished = jobs.Where(results.Holds);
             return new StudyEvent.Restored(clock.GetUtcNow(), manifest.TakenAt, ledgerRecord, [.. finished])
             {
-                Generation = book.ChooseGeneration(clock.GetUtcNow()),
+                Generation = studyLog.ChooseGeneration(clock.GetUtcNow()),
                 Account = SystemAccount.Describe(),
             };
         });
         new ReleaseFile(backup.Data, clock).Append(ReleaseEntry.DescribeGap(manifest.TakenAt, person));
     }
 
-    private void Install(NodePlan node, BackupFolder backup, List<string> inTheWay)
+    private void Install(NodeOptions node, BackupFolder backup, List<string> inTheWay)
     {
         if (node.Storage.Postgresql is { } server && !KeepsDatabase)
             DatabaseCopy.Load(backup.Database, server);
@@ -216,7 +216,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             CopyIfMissing(Path.Combine(backup.Identity, Path.GetFileName(file)), file);
     }
 
-    private void MoveAside(NodePlan node, List<string> paths)
+    private void MoveAside(NodeOptions node, List<string> paths)
     {
         if (paths.Count == 0)
             return;
@@ -240,12 +240,12 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     }
 
     // Up to the first damaged record. A reconciliation mends the rest.
-    private static PrivacyLedger? ReadLedger(string path) => LedgerReading.Of(path).Ledger;
+    private static PrivacyLedger? ReadLedger(string path) => LedgerContents.Of(path).Ledger;
 
     private static bool Contains(string ledger, LedgerHead head)
     {
         using var file = File.OpenRead(ledger);
-        return LedgerReading.Of(file, until: head.Sequence).Ledger?.Head == head;
+        return LedgerContents.Of(file, until: head.Sequence).Ledger?.Head == head;
     }
 
     private static bool HasSameBytes(string copy, string path) =>

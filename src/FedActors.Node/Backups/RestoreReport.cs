@@ -7,4 +7,4 @@ namespace FedActors.Node.Backups;
 /// <param name="LedgerRecord">The last record of the ledger that is now in place; null without a ledger.</param>
 /// <param name="Notes">What was kept or moved aside, in whole sentences.</param>
 public sealed record RestoreReport(
-    BackupManifest Backup, NodePlan Node, long? LedgerRecord, ImmutableArray<string> Notes);
+    BackupManifest Backup, NodeOptions Node, long? LedgerRecord, ImmutableArray<string> Notes);

@@ -27,7 +27,7 @@ public static class ConfigFile
         return kind;
     }
 
-    private static void CheckNode(NodePlan node)
+    private static void CheckNode(NodeOptions node)
     {
         foreach (var dataset in node.Hospital?.Datasets ?? [])
             dataset.ReadDictionary();

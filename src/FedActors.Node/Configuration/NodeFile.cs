@@ -19,52 +19,53 @@ public static class NodeFile
     /// <param name="overrides">The values of <c>--set</c>, each as KEY=VALUE.</param>
     /// <param name="logsAs">Receives the format of the log, also if the file has faults.</param>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
-    public static NodePlan Read(string path, IEnumerable<string>? overrides = null, Action<LogFormat>? logsAs = null) =>
+    public static NodeOptions Read(
+        string path, IEnumerable<string>? overrides = null, Action<LogFormat>? logsAs = null) =>
         Read(path, [.. overrides ?? []], logsAs, excused: []);
 
     /// <summary>Reads where a node keeps its files. Its datasets and environments may be faulty or missing, as
     /// after the loss of a disk. Do not use them.</summary>
     /// <exception cref="FaultException">The file has other faults.</exception>
-    public static NodePlan ReadPlaces(string path) =>
+    public static NodeOptions ReadPlaces(string path) =>
         Read(path, overrides: [], logsAs: null, excused: ["node.hospital.datasets", "node.hospital.environments"]);
 
-    private static NodePlan Read(string path, string[] overrides, Action<LogFormat>? logsAs, string[] excused)
+    private static NodeOptions Read(string path, string[] overrides, Action<LogFormat>? logsAs, string[] excused)
     {
         var faults = new List<Fault>();
-        var own = NodeText.Parse(path, overrides);
-        var node = HoconReader.Of(own.WithFallback(Reference.Config), "node", path, faults);
+        var own = NodeFileText.Parse(path, overrides);
+        var node = HoconReader.Of(own.WithFallback(ReferenceConfig.Config), "node", path, faults);
         HoconReader.ReportStrayKeys(own, "node", path, faults);
-        var role = Names.Read<NodeRole>(node, "role");
+        var role = EnumNames.Read<NodeRole>(node, "role");
         // If the role is misspelled, the file's sections show which role to check.
         if (node.IsFaulty("role"))
             role = own.HasPath("node.hospital") ? NodeRole.Hospital : NodeRole.Hub;
-        var plan = new NodePlan(
-            path, role, NodeText.ReadFolder(node, "data"), NodeText.ReadFolder(node, "identity"),
+        var options = new NodeOptions(
+            path, role, NodeFileText.ReadFolder(node, "data"), NodeFileText.ReadFolder(node, "identity"),
             StorageSection.Read(node.Section("storage")),
             role == NodeRole.Hub ? ReadHub(node.Section("hub")) : null,
             role == NodeRole.Hospital ? HospitalSection.Read(node.Section("hospital")) : null)
         {
             Overrides = overrides,
-            Log = Names.Read<LogFormat>(node, "log"),
-            Webhook = SafeAddress.Read(node, "webhook", node.Text("webhook", "")),
+            Log = EnumNames.Read<LogFormat>(node, "log"),
+            Webhook = SecureUrl.Read(node, "webhook", node.Text("webhook", "")),
             Monitoring = ReadMonitoring(node),
         };
-        logsAs?.Invoke(plan.Log);
-        if (plan is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
-            && plan.Hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
+        logsAs?.Invoke(options.Log);
+        if (options is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
+            && options.Hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
             node.Report(NodeFaults.HubNeedsServer,
                 "A hub with several nodes needs a database server, because its nodes share one journal.",
                 "storage.provider", "Set provider = postgresql, with the same database for every node of the hub.");
-        if (plan.Hub is { Address: { } address } hub && hub.PortTakenTwice(address, path) is { } taken)
+        if (options.Hub is { Address: { } address } hub && hub.PortTakenTwice(address, path) is { } taken)
             faults.Add(taken);
         var other = role == NodeRole.Hub ? "hospital" : "hub";
         if (!node.IsFaulty("role") && own.HasPath($"node.{other}"))
-            node.Report(HospitalFaults.SettingOfAnotherRole, $"A {Names.Of(role)} has no section '{other}'.",
+            node.Report(HospitalFaults.SettingOfAnotherRole, $"A {EnumNames.Of(role)} has no section '{other}'.",
                 other, "Remove the section, or change node.role.");
         node.Section(other);
         node.Done();
         faults.RemoveAll(fault => excused.Any(section => fault.Where.Contains(section, StringComparison.Ordinal)));
-        return faults.Count == 0 ? plan : throw new FaultException(faults);
+        return faults.Count == 0 ? options : throw new FaultException(faults);
     }
 
     private static IPEndPoint? ReadMonitoring(HoconReader node)
@@ -79,13 +80,13 @@ public static class NodeFile
         return null;
     }
 
-    private static HubPlan ReadHub(HoconReader reader)
+    private static HubNodeOptions ReadHub(HoconReader reader)
     {
         var address = reader.Text("address", "");
-        var hub = new HubPlan(
+        var hub = new HubNodeOptions(
             ClusterSection.ReadListen(reader),
             reader.Duration("patience", TimeSpan.FromSeconds(5), TimeSpan.FromDays(1)),
-            ManagementPlan.Read(reader.Section("management"), isHub: true),
+            ManagementOptions.Read(reader.Section("management"), isHub: true),
             address.Length > 0 ? HostPort.Read(reader, "address", address) : null,
             ClusterSection.Read(reader.Section("cluster"), isHub: true),
             (int)reader.Integer("petabridge-port", 1, 65_535))
@@ -100,7 +101,7 @@ public static class NodeFile
     /// <summary>Each key that the file itself sets, with its value as text.</summary>
     /// <exception cref="FaultException">The file cannot be read.</exception>
     internal static List<KeyValuePair<string, string>> ListSettings(string path) =>
-        [.. Flatten("node", HoconReader.Of(NodeText.Parse(path), "node", path, []).ToTree())];
+        [.. Flatten("node", HoconReader.Of(NodeFileText.Parse(path), "node", path, []).ToTree())];
 
     private static IEnumerable<KeyValuePair<string, string>> Flatten(string key, JsonNode? value) =>
         value is JsonObject section

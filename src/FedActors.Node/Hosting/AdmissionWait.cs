@@ -13,21 +13,22 @@ internal static class AdmissionWait
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     /// <exception cref="FaultException">Waiting cannot help, for example because the invitation is used.</exception>
-    public static async Task WaitAsync(NodePlan plan, TimeProvider clock, ILogger log, CancellationToken stop)
+    public static async Task WaitAsync(
+        NodeOptions options, TimeProvider clock, ILogger log, CancellationToken cancellationToken)
     {
-        var folder = new IdentityFolder(plan.Identity);
+        var folder = new IdentityFolder(options.Identity);
         Fault? logged = null;
-        while (await FindObstacleAsync(plan, folder, clock, stop) is { } obstacle)
+        while (await FindObstacleAsync(options, folder, clock, cancellationToken) is { } obstacle)
         {
             if (obstacle != logged)
                 log.LogWarning("The node waits for its admission. {Fault}", obstacle);
             logged = obstacle;
-            await Task.Delay(Interval, clock, stop);
+            await Task.Delay(Interval, clock, cancellationToken);
         }
     }
 
     private static async Task<Fault?> FindObstacleAsync(
-        NodePlan plan, IdentityFolder folder, TimeProvider clock, CancellationToken stop)
+        NodeOptions options, IdentityFolder folder, TimeProvider clock, CancellationToken cancellationToken)
     {
         if (!folder.IsWaiting)
             return null;
@@ -35,8 +36,8 @@ internal static class AdmissionWait
             folder.FinishJoining(members);
         try
         {
-            if (plan.Hospital is { } hospital)
-                await MembershipClient.JoinAsync(folder, hospital.Hubs, hospital.Proxy, clock, stop);
+            if (options.Hospital is { } hospital)
+                await MembershipClient.JoinAsync(folder, hospital.Hubs, hospital.Proxy, clock, cancellationToken);
         }
         catch (FaultException away) when (away.Faults[0].Number == RuntimeFaults.HubUnreachable)
         {

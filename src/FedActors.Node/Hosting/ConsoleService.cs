@@ -10,26 +10,26 @@ namespace FedActors.Node.Hosting;
 
 /// <summary>Serves a hospital's console while its node runs. The node also works if a door cannot open.</summary>
 internal sealed class ConsoleService(
-    NodePlan node, HospitalConsole console, TimeProvider clock, ILogger<ConsoleService> log)
+    NodeOptions node, HospitalConsole console, TimeProvider clock, ILogger<ConsoleService> log)
     : IHostedService, IAsyncDisposable
 {
     private readonly List<ConsoleServer> _servers = [];
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var plan = node.Hospital!.Console;
+        var options = node.Hospital!.Console;
         var links = LoginLinks.OfNode(node.Data, clock);
         await TryAsync(async () =>
         {
             links.Announce(null);
-            if (plan.Port is { } port)
-                links.Announce((await OpenAsync(new LinkDoor(port, links.Redeem, plan.Session))).Address);
+            if (options.Port is { } port)
+                links.Announce((await OpenAsync(new OneTimeLinkLogin(port, links.Redeem, options.Session))).Address);
         });
-        if (plan.Intranet is not { } intranet)
+        if (options.Intranet is not { } intranet)
             return;
         await TryAsync(async () =>
         {
-            await OpenAsync(new IntranetDoor(intranet, plan.Session));
+            await OpenAsync(new OidcLogin(intranet, options.Session));
             log.LogInformation("The console listens for data officers at https://{Address}/", intranet.Address);
         });
     }
@@ -43,9 +43,9 @@ internal sealed class ConsoleService(
         _servers.Clear();
     }
 
-    private async Task<ConsoleServer> OpenAsync(ConsoleDoor door)
+    private async Task<ConsoleServer> OpenAsync(ConsoleLogin login)
     {
-        _servers.Add(await ConsoleServer.StartAsync(console, door, clock));
+        _servers.Add(await ConsoleServer.StartAsync(console, login, clock));
         return _servers[^1];
     }
 

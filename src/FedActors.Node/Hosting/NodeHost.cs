@@ -26,14 +26,15 @@ public sealed class NodeHost : IAsyncDisposable
 
     private static readonly TimeSpan StartReportInterval = TimeSpan.FromSeconds(10);
 
-    private readonly NodePlan _plan;
+    private readonly NodeOptions _options;
     private readonly IHost _host;
     private ActorSystem? _system;
     private bool _hasFailed;
 
-    private NodeHost(NodePlan plan, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
+    private NodeHost(
+        NodeOptions nodeOptions, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
     {
-        _plan = plan;
+        _options = nodeOptions;
         // Unlike the default builders, this one reads no appsettings.json and no environment variables.
         var builder = new HostBuilder()
             .ConfigureHostOptions(options => options.ShutdownTimeout = ShutdownTimeout)
@@ -61,22 +62,24 @@ public sealed class NodeHost : IAsyncDisposable
 
     internal IServiceProvider Services => _host.Services;
 
-    private ClusterPlan? Cluster => _plan.Hub?.Cluster ?? _plan.Hospital?.Cluster;
+    private HubClusterOptions? Cluster => _options.Hub?.Cluster ?? _options.Hospital?.Cluster;
 
-    /// <summary>Runs a node until a signal or <paramref name="stop"/> ends it, even during its start.</summary>
+    /// <summary>Runs a node until a signal or <paramref name="cancellationToken"/> ends it, even during its
+    /// start.</summary>
     /// <param name="trainers">The kind of trainers that the node's program knows.</param>
     /// <exception cref="FaultException">The node could not start, or its actors ended by themselves.</exception>
-    public static async Task RunAsync(NodePlan plan, TimeProvider clock, TrainerFactory trainers, CancellationToken stop)
+    public static async Task RunAsync(
+        NodeOptions options, TimeProvider clock, TrainerFactory trainers, CancellationToken cancellationToken)
     {
-        await using var node = new NodeHost(plan, clock, trainers);
+        await using var node = new NodeHost(options, clock, trainers);
         var lifetime = node.Services.GetRequiredService<IHostApplicationLifetime>();
         // Akka.Hosting stops the host if the actors end. After a signal, the actors end later than this.
         lifetime.ApplicationStopping.Register(() => node._hasFailed = node._system?.WhenTerminated.IsCompleted == true);
-        await using var request = stop.Register(lifetime.StopApplication);
+        await using var request = cancellationToken.Register(lifetime.StopApplication);
         try
         {
             var log = node.Services.GetRequiredService<ILogger<NodeHost>>();
-            await AdmissionWait.WaitAsync(plan, clock, log, lifetime.ApplicationStopping);
+            await AdmissionWait.WaitAsync(options, clock, log, lifetime.ApplicationStopping);
             await node.StartHostAsync();
             await node._host.WaitForShutdownAsync(CancellationToken.None);
         }
@@ -87,7 +90,7 @@ public sealed class NodeHost : IAsyncDisposable
         }
         if (node._hasFailed)
             throw new FaultException(new Fault(
-                RuntimeFaults.NodeEnded, "The node stopped because of an error. Start the node again.", plan.File,
+                RuntimeFaults.NodeEnded, "The node stopped because of an error. Start the node again.", options.File,
                 "Read the warnings above for the cause. If the hub closed the connection, read the hub's log."));
     }
 
@@ -95,9 +98,9 @@ public sealed class NodeHost : IAsyncDisposable
     /// <param name="listener">Also hears the log, from its first line on.</param>
     /// <exception cref="FaultException">The node would be insecure or could not work. Nothing runs.</exception>
     public static async Task<NodeHost> StartAsync(
-        NodePlan plan, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
+        NodeOptions options, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
     {
-        var node = new NodeHost(plan, clock, trainers, listener);
+        var node = new NodeHost(options, clock, trainers, listener);
         try
         {
             await node.StartHostAsync();
@@ -120,7 +123,7 @@ public sealed class NodeHost : IAsyncDisposable
 
     private void AddLog(ILoggingBuilder logging)
     {
-        LogFormatter.AddTo(logging, _plan.Log);
+        LogFormatter.AddTo(logging, _options.Log);
         // The platform would log each request, each failed health check, and the text of any exception. The node
         // reports such failures itself, as numbered faults.
         logging.AddFilter("Microsoft", LogLevel.None).AddFilter("Akka.Hosting", LogLevel.None);
@@ -137,7 +140,7 @@ public sealed class NodeHost : IAsyncDisposable
             if (TestSettings.Value is { } settings)
                 akka.AddHocon(settings, HoconAddMode.Prepend);
         });
-        services.AddFedActorsNode(_plan);
+        services.AddFedActorsNode(_options);
     }
 
     private async Task StartHostAsync()
@@ -151,9 +154,9 @@ public sealed class NodeHost : IAsyncDisposable
             await _host.StartAsync();
         }
         // The actor system opens the cluster's port when it is created.
-        catch (Exception e) when (_system is null && Cluster is not null && PortTrouble.FindCause(e) is { } cause)
+        catch (Exception e) when (_system is null && Cluster is not null && PortDiagnosis.FindCause(e) is { } cause)
         {
-            throw PortTrouble.Explain(cause, Cluster.Self.Port);
+            throw PortDiagnosis.Explain(cause, Cluster.Self.Port);
         }
         Operators = Services.GetService<HubRole>()?.Operators;
     }

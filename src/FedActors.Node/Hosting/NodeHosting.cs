@@ -43,18 +43,19 @@ public static class NodeHosting
     public static AkkaConfigurationBuilder WithFedActorsNode(
         this AkkaConfigurationBuilder akka, IServiceProvider services)
     {
-        var plan = services.GetService<NodePlan>()
+        var options = services.GetService<NodeOptions>()
             ?? throw new InvalidOperationException($"Call {nameof(AddFedActorsNode)} after AddAkka.");
-        IRole role = plan.Role == NodeRole.Hub
+        INodeRole role = options.Role == NodeRole.Hub
             ? services.GetRequiredService<HubRole>()
             : services.GetRequiredService<HospitalRole>();
-        akka.AddHocon(Reference.Config, HoconAddMode.Prepend)
+        akka.AddHocon(ReferenceConfig.Config, HoconAddMode.Prepend)
             .AddHocon(AkkaLogger.Config, HoconAddMode.Prepend)
             .AddHocon(AkkaSettings, HoconAddMode.Prepend);
         role.Configure(akka);
         return akka.WithActors((system, _) => system.Name == SystemName
             ? role.StartAsync(system)
-            : throw new InvalidOperationException($"Give AddAkka the name {nameof(NodeHosting)}.{nameof(SystemName)}."));
+            : throw new InvalidOperationException(
+                $"Give AddAkka the name {nameof(NodeHosting)}.{nameof(SystemName)}."));
     }
 
     /// <summary>Adds the node's services: its identity, health checks, console and endpoints. They start after the
@@ -70,53 +71,53 @@ public static class NodeHosting
     }
 
     /// <summary>The same for a node file that has been read.</summary>
-    internal static IServiceCollection AddFedActorsNode(this IServiceCollection services, NodePlan plan)
+    internal static IServiceCollection AddFedActorsNode(this IServiceCollection services, NodeOptions options)
     {
         if (!services.Any(service => service.ServiceType == typeof(ActorSystem)))
             throw new InvalidOperationException($"Call {nameof(AddFedActorsNode)} after AddAkka.");
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddSingleton<TrainerFactory>(HospitalTrainers.Load);
-        services.AddSingleton(plan);
-        services.AddSingleton(provider => plan.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IPeopleRoutes, PeopleRoutes>();
-        AddCheck<DiskCheck>(services, "disk");
-        AddCheck<MembershipCheck>(services, "membership");
-        if (plan.Role == NodeRole.Hub)
+        services.AddSingleton(options);
+        services.AddSingleton(provider => options.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IUserRoutes, UserRoutes>();
+        AddCheck<DiskHealthCheck>(services, "disk");
+        AddCheck<MembershipHealthCheck>(services, "membership");
+        if (options.Role == NodeRole.Hub)
             AddHub(services);
         else
             AddHospital(services);
-        if (plan.Webhook is not null)
+        if (options.Webhook is not null)
             services.AddHostedService<Webhook>();
-        services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipChores>();
-        AddEndpoints(services, plan);
+        services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipSync>();
+        AddEndpoints(services, options);
         return services;
     }
 
     private static void AddHub(IServiceCollection services)
     {
-        services.AddSingleton<HubRole>().AddSingleton<INeeds, StuckJobs>();
-        AddCheck<HubCheck>(services, "hub");
+        services.AddSingleton<HubRole>().AddSingleton<IAlertSource, StuckJobs>();
+        AddCheck<HubHealthCheck>(services, "hub");
     }
 
     private static void AddHospital(IServiceCollection services)
     {
-        services.AddSingleton<HospitalRole>().AddSingleton<INeeds, WaitingApprovals>();
-        AddCheck<HospitalCheck>(services, "hospital");
-        services.AddHostedService<SnapshotSweep>().AddHostedService<BookWatch>();
+        services.AddSingleton<HospitalRole>().AddSingleton<IAlertSource, WaitingApprovals>();
+        AddCheck<HospitalHealthCheck>(services, "hospital");
+        services.AddHostedService<SnapshotSweep>().AddHostedService<StudyLogWatcher>();
         services.AddSingleton<IRunningHospital, RunningHospital>();
         services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
     }
 
-    private static void AddEndpoints(IServiceCollection services, NodePlan plan)
+    private static void AddEndpoints(IServiceCollection services, NodeOptions options)
     {
-        if (plan.Monitoring is not null || plan.Management is not null)
+        if (options.Monitoring is not null || options.Management is not null)
             ProbeRoutes.AddServices(services);
-        if (plan.Monitoring is not null)
+        if (options.Monitoring is not null)
             services.AddHostedService<MonitoringEndpoint>();
-        if (plan.Management is not null)
+        if (options.Management is not null)
             services.AddHostedService<ManagementEndpoint>();
     }
 
-    private static void AddCheck<TCheck>(IServiceCollection services, string name) where TCheck : FaultCheck =>
+    private static void AddCheck<TCheck>(IServiceCollection services, string name) where TCheck : FaultHealthCheck =>
         services.AddSingleton<TCheck>().AddHealthChecks().AddCheck<TCheck>($"fedactors-{name}", tags: [NodeHealth.Tag]);
 }

@@ -22,13 +22,13 @@ internal sealed class RunningHospital(
 
     public MemberIdentity Identity => identity;
 
-    public StudyBookFile Book => role.Book;
+    public StudyLogFile StudyLog => role.StudyLog;
 
-    public SitePrivacy? Privacy => role.Privacy;
+    public HospitalPrivacyOptions? Privacy => role.Privacy;
 
     public ImmutableArray<CheckedDataset> Datasets => role.Datasets;
 
-    public HubContact Contact => role.Contact;
+    public HubConnectivity Connectivity => role.Connectivity;
 
     public async Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node)
     {
@@ -37,8 +37,9 @@ internal sealed class RunningHospital(
         return loaded.Datasets;
     }
 
-    public Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancel) => health.CheckAsync(cancel);
+    public Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancellationToken) =>
+        health.CheckAsync(cancellationToken);
 
-    public async Task<IReadOnlyList<Finding>> ExamineAsync() =>
+    public async Task<IReadOnlyList<DoctorFinding>> ExamineAsync() =>
         await new Doctor(clock, trainers).ExamineAsync(Started.File);
 }

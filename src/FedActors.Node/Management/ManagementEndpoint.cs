@@ -21,7 +21,8 @@ namespace FedActors.Node.Management;
 /// So it listens only on loopback, behind the <see cref="RequestGuard"/>.
 /// </summary>
 internal sealed class ManagementEndpoint(
-    NodePlan plan, MemberIdentity identity, ProbeRoutes probes, ILogger<RequestGuard> log, HubRole? hub = null)
+    NodeOptions nodeOptions, MemberIdentity identity, ProbeRoutes probes, ILogger<RequestGuard> log,
+    HubRole? hub = null)
     : IHostedService, IAsyncDisposable
 {
     // A client that watches a job never ends its request.
@@ -32,22 +33,24 @@ internal sealed class ManagementEndpoint(
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var management = plan.Management!;
-        var port = management.Port ?? plan.Hub!.ManagementPortBeside(plan.Hub.Address ?? identity.HubAddress);
+        var management = nodeOptions.Management!;
+        var port = management.Port
+            ?? nodeOptions.Hub!.ManagementPortBeside(nodeOptions.Hub.Address ?? identity.HubAddress);
         var address = new IPEndPoint(management.Listen, port);
         Web = Build(address);
         try
         {
             await Web.StartAsync(cancellationToken);
         }
-        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
+        catch (Exception e) when (PortDiagnosis.FindCause(e) is { } cause)
         {
-            var key = $"node.{Names.Of(plan.Role)}.management.port";
+            var key = $"node.{EnumNames.Of(nodeOptions.Role)}.management.port";
             throw new FaultException(new Fault(NodeFaults.PortInUse,
                 $"The management endpoint cannot listen: {cause.Message.TrimEnd('.')}.", $"{address}",
                 $"Stop the program that uses the port, or set another one in {key}."));
         }
-        log.LogInformation(LogEvents.Listening + " The management endpoint listens on port {Port} of this machine", port);
+        log.LogInformation(
+            LogEvents.Listening + " The management endpoint listens on port {Port} of this machine", port);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) =>
@@ -62,14 +65,14 @@ internal sealed class ManagementEndpoint(
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxRequestBodySize = OperatorRoutes.LongestBody;
+            kestrel.Limits.MaxRequestBodySize = OperatorRoutes.MaxBodyLength;
             kestrel.Listen(address, options => options.Protocols = HttpProtocols.Http1);
         });
-        builder.Services.AddSingleton<IHostLifetime, WithoutSignals>();
+        builder.Services.AddSingleton<IHostLifetime, NoSignalsLifetime>();
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeForLastRequests);
         OperatorRoutes.AddServices(builder.Services);
         var web = builder.Build();
-        web.UseRouting().Use(next => new RequestGuard(next, plan, log).InvokeAsync);
+        web.UseRouting().Use(next => new RequestGuard(next, nodeOptions, log).InvokeAsync);
         probes.AddTo(web, fault => $"{fault}");
         if (hub is not null)
             new OperatorRoutes(web, hub.Operators).AddAll();

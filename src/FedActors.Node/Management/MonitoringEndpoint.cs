@@ -21,7 +21,7 @@ namespace FedActors.Node.Management;
 /// request can reach a command. <c>/readyz</c> gives only the numbers of faults, because their texts name files,
 /// studies and jobs.
 /// </summary>
-internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILogger<MonitoringEndpoint> log)
+internal sealed class MonitoringEndpoint(NodeOptions nodeOptions, ProbeRoutes probes, ILogger<MonitoringEndpoint> log)
     : IHostedService, IAsyncDisposable
 {
     // A flood must not take the node's sockets. Nor may it lock out a probe, which would restart the node.
@@ -34,7 +34,7 @@ internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILog
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var address = plan.Monitoring!;
+        var address = nodeOptions.Monitoring!;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
@@ -46,15 +46,15 @@ internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILog
                 options.Use(LimitAsync);
             });
         });
-        builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, WithoutSignals>();
+        builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, NoSignalsLifetime>();
         _web = builder.Build();
-        _web.Use(TakeTurnsAsync);
+        _web.Use(LimitConcurrencyAsync);
         probes.AddTo(_web, fault => fault.Code);
         try
         {
             await _web.StartAsync(cancellationToken);
         }
-        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
+        catch (Exception e) when (PortDiagnosis.FindCause(e) is { } cause)
         {
             throw new FaultException(new Fault(NodeFaults.PortInUse,
                 $"The monitoring endpoint cannot listen: {cause.Message.TrimEnd('.')}.", $"{address}",
@@ -79,7 +79,7 @@ internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILog
         await next();
     }
 
-    private async Task TakeTurnsAsync(HttpContext context, RequestDelegate next)
+    private async Task LimitConcurrencyAsync(HttpContext context, RequestDelegate next)
     {
         if (context.Request.Path == "/livez")
         {

@@ -26,7 +26,7 @@ namespace FedActors.Node.Management;
 internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub hub) : IOperatorRoutes
 {
     /// <summary>The size limit of a command's body, in bytes.</summary>
-    public const long LongestBody = 4 << 20;
+    public const long MaxBodyLength = 4 << 20;
 
     private const int PieceBytes = 1 << 18;
 
@@ -47,7 +47,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     {
         foreach (var command in OperatorPalette.All)
             command.AddTo(this);
-        routes.MapGet("/files/{study}", ListLackingFilesAsync);
+        routes.MapGet("/files/{study}", ListMissingFilesAsync);
         routes.MapPut("/files/{study}", KeepFileAsync)
             .WithMetadata(new RequestSizeLimitAttribute(AttachedFile.MaxBytes));
         routes.MapGet("/files/{study}/{sha256}/{part}", SendFilePartAsync);
@@ -72,8 +72,9 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     {
         if (request is null)
             return TypedResults.BadRequest();
-        var cancel = context.RequestAborted;
-        var replies = HubCommands.RunAsync(ForCaller(context), request, cancel).GetAsyncEnumerator(cancel);
+        var cancellationToken = context.RequestAborted;
+        var replies = HubCommands.RunAsync(ForCaller(context), request, cancellationToken)
+            .GetAsyncEnumerator(cancellationToken);
         context.Response.RegisterForDisposeAsync(replies);
         // Every command has a first reply. Until then, a refusal can still set the status.
         await replies.MoveNextAsync();
@@ -102,45 +103,48 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         yield return last.Value;
     }
 
-    private async Task SendModelAsync(string job, HttpResponse response, CancellationToken cancel)
+    private async Task SendModelAsync(string job, HttpResponse response, CancellationToken cancellationToken)
     {
         var asked = ForCaller(response.HttpContext);
         var action = new HubAction("model download", $"job={job}", [Role.Researcher], IsJournaled: true);
         var model = await CommandGuard.RunAsync(
-            asked, action, () => JobResults.ExportModelAsync(asked, job, cancel));
+            asked, action, () => JobResults.ExportModelAsync(asked, job, cancellationToken));
         var numbers = model.AsMemory();
         response.ContentType = "application/octet-stream";
         response.ContentLength = numbers.Length;
         // The web server copies all bytes of one write.
         for (var at = 0; at < numbers.Length; at += PieceBytes)
-            await response.Body.WriteAsync(numbers.Slice(at, Math.Min(PieceBytes, numbers.Length - at)), cancel);
+            await response.Body.WriteAsync(
+                numbers.Slice(at, Math.Min(PieceBytes, numbers.Length - at)), cancellationToken);
     }
 
-    private async Task<IResult> ListLackingFilesAsync(string study, HttpContext context, CancellationToken cancel)
+    private async Task<IResult> ListMissingFilesAsync(
+        string study, HttpContext context, CancellationToken cancellationToken)
     {
         var asked = ForCaller(context);
         var action = new HubAction("file list", $"study={study}", [Role.Researcher], IsJournaled: false);
-        var names = await CommandGuard.RunAsync(asked, action, () => asked.ListLackingFilesAsync(study, cancel));
+        var names =
+            await CommandGuard.RunAsync(asked, action, () => asked.ListMissingFilesAsync(study, cancellationToken));
         return TypedResults.Text(string.Join('\n', names));
     }
 
-    private Task<NoContent> KeepFileAsync(string study, HttpContext context, CancellationToken cancel)
+    private Task<NoContent> KeepFileAsync(string study, HttpContext context, CancellationToken cancellationToken)
     {
         var asked = ForCaller(context);
         var action = new HubAction("file upload", $"study={study}", [Role.Researcher], IsJournaled: true);
         return CommandGuard.RunAsync(asked, action, async () =>
         {
-            await asked.KeepFileAsync(study, context.Request.Body, cancel);
+            await asked.KeepFileAsync(study, context.Request.Body, cancellationToken);
             return TypedResults.NoContent();
         });
     }
 
     private async Task<IResult> SendFilePartAsync(
-        string study, Digest sha256, int part, HttpContext context, CancellationToken cancel)
+        string study, Digest sha256, int part, HttpContext context, CancellationToken cancellationToken)
     {
         var asked = ForCaller(context);
         var action = new HubAction("file download", $"study={study}", [Role.Researcher], IsJournaled: false);
         return TypedResults.Bytes(await CommandGuard.RunAsync(
-            asked, action, () => asked.ReadFileAsync(new(study, asked.Caller.Name, sha256, part), cancel)));
+            asked, action, () => asked.ReadFileAsync(new(study, asked.Caller.Name, sha256, part), cancellationToken)));
     }
 }

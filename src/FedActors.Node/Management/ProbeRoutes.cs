@@ -12,12 +12,12 @@ using OpenTelemetry.Metrics;
 namespace FedActors.Node.Management;
 
 /// <summary><c>/livez</c>, <c>/readyz</c>, and <c>/metrics</c> for Prometheus. They only read.</summary>
-internal sealed class ProbeRoutes(NodePlan plan, NodeHealth health, NodeGauges gauges, MeterProvider metrics)
+internal sealed class ProbeRoutes(NodeOptions options, NodeHealth health, NodeGauges gauges, MeterProvider metrics)
 {
     private const string PlainText = "text/plain; charset=utf-8";
 
     // Prometheus waits only 10 s. A slower health check counts at the next scrape.
-    private static readonly TimeSpan LongestCheck = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly string[] Methods = [HttpMethods.Get, HttpMethods.Head];
 
@@ -34,16 +34,16 @@ internal sealed class ProbeRoutes(NodePlan plan, NodeHealth health, NodeGauges g
     {
         // The process is alive if it answers. So /livez runs no check.
         routes.MapMethods("/livez", Methods, () => TypedResults.Text("ok\n", PlainText));
-        routes.MapMethods("/readyz", Methods, async (CancellationToken cancel) =>
+        routes.MapMethods("/readyz", Methods, async (CancellationToken cancellationToken) =>
         {
-            var faults = await health.CheckAsync(cancel);
+            var faults = await health.CheckAsync(cancellationToken);
             if (faults.IsEmpty)
                 return TypedResults.Text("ok\n", PlainText);
             var reasons = string.Concat(faults.Select(fault => $"{describe(fault)}\n"));
             return TypedResults.Text(reasons, PlainText, statusCode: StatusCodes.Status503ServiceUnavailable);
         });
         routes.MapPrometheusScrapingEndpoint("/metrics", metrics, scrape => scrape.Use(CheckFirstAsync), null);
-        if (plan.Role == NodeRole.Hub)
+        if (options.Role == NodeRole.Hub)
             NodeMetrics.StartAtZero();
     }
 
@@ -60,7 +60,7 @@ internal sealed class ProbeRoutes(NodePlan plan, NodeHealth health, NodeGauges g
     private async Task CheckFirstAsync(HttpContext context, RequestDelegate next)
     {
         var checks = Task.WhenAll(health.CheckAsync(CancellationToken.None), gauges.LookAsync());
-        await Task.WhenAny(checks, Task.Delay(LongestCheck));
+        await Task.WhenAny(checks, Task.Delay(CheckTimeout));
         await next(context);
     }
 }

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace FedActors.Node.Management;
 
 /// <summary>Refuses requests that a web page could have sent, and answers each failure with a numbered fault.</summary>
-internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<RequestGuard> log)
+internal sealed class RequestGuard(RequestDelegate next, NodeOptions options, ILogger<RequestGuard> log)
 {
     private const string SendJson = "Send application/json in UTF-8, at most 4 MiB.";
 
@@ -32,7 +32,8 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             // The exception's message could quote data.
-            var fault = new Fault(OwnFaults.Unexpected, $"An unexpected error occurred: {UnexpectedError.Locate(e)}.",
+            var fault =
+                new Fault(InternalFaults.Unexpected, $"An unexpected error occurred: {UnexpectedError.Locate(e)}.",
                 $"management endpoint: {context.GetEndpoint()?.DisplayName}",
                 "Try again. If the error comes back, please report it.");
             log.LogError("{Fault}", fault);
@@ -78,7 +79,7 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
             return NotUnderstood("The body is not JSON.", SendJson);
         if (FindCommand(context) is { } command)
             return NotUnderstood($"An argument of '{path}' is missing, unknown or malformed.", ListArguments(command));
-        if (plan.Role == NodeRole.Hospital)
+        if (options.Role == NodeRole.Hospital)
             return NotUnderstood(
                 $"'{path}' is not a path of a hospital.", "Use /livez, /readyz or /metrics. Only a hub has commands.");
         return NotUnderstood(

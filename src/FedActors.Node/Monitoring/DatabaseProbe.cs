@@ -9,22 +9,22 @@ namespace FedActors.Node.Monitoring;
 internal static class DatabaseProbe
 {
     public static async Task<Fault?> FindFaultAsync(
-        StateDatabase? database, ActorSystem system, CancellationToken cancel)
+        StateDatabase? database, ActorSystem system, CancellationToken cancellationToken)
     {
-        var storage = StorageTrouble.Of(system);
+        var storage = StorageHealth.Of(system);
         // A new connection does not show whether a write would succeed.
-        if (storage.Now is { } trouble && trouble.Number != PeerFaults.DatabaseUnreachable)
-            return trouble;
+        if (storage.Now is { } problem && problem.Number != PeerFaults.DatabaseUnreachable)
+            return problem;
         try
         {
-            await Task.Run(() => database?.Connect().Dispose(), cancel);
+            await Task.Run(() => database?.Connect().Dispose(), cancellationToken);
             if (storage.Now?.Number == PeerFaults.DatabaseUnreachable)
                 storage.EndWithRead();
             return null;
         }
         catch (DbException e)
         {
-            return StorageTrouble.FaultOf(e);
+            return StorageHealth.FaultOf(e);
         }
     }
 }

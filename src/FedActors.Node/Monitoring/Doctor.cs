@@ -26,15 +26,15 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     public string ClockMark { get; init; } = "/run/systemd/timesync/synchronized";
 
     /// <param name="overrides">The values of the node's <c>--set</c>.</param>
-    public async Task<IReadOnlyList<Finding>> ExamineAsync(string file, params IEnumerable<string> overrides)
+    public async Task<IReadOnlyList<DoctorFinding>> ExamineAsync(string file, params IEnumerable<string> overrides)
     {
-        var plan = _report.Check(
-            "node file", () => NodeFile.Read(file, overrides), read => $"a valid {Names.Of(read.Role)} file");
-        if (plan is null)
+        var options = _report.Check(
+            "node file", () => NodeFile.Read(file, overrides), read => $"a valid {EnumNames.Of(read.Role)} file");
+        if (options is null)
             return _report.Findings;
-        using var identity = _report.Check("identity", () => MemberIdentity.Open(plan.Identity), read =>
+        using var identity = _report.Check("identity", () => MemberIdentity.Open(options.Identity), read =>
         {
-            if (plan.FindFaults(read, clock.GetUtcNow()) is [_, ..] faults)
+            if (options.FindFaults(read, clock.GetUtcNow()) is [_, ..] faults)
                 throw new FaultException(faults);
             return $"'{read.Name}' in '{read.Members.List.Federation}', members file of version {read.Roster.Version} "
                 + $"with {read.Roster.Hospitals.Length} hospitals, fingerprint {read.Roster.Federation}";
@@ -43,23 +43,23 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             CheckExpiry(identity);
         new ClockDiagnostics(_report, clock).CheckOwn(identity, ClockMark);
 
-        var storage = new StorageDiagnostics(_report, plan, clock);
+        var storage = new StorageDiagnostics(_report, options, clock);
         var isRunning = storage.CheckFolder();
         storage.CheckDisk();
         if (isRunning)
-            _report.Check(RunningNode, () => CompareWithStart(plan));
+            _report.Check(RunningNode, () => CompareWithStart(options));
         storage.CheckJournal(isRunning);
 
         var ports = new PortDiagnostics(_report, isRunning);
-        if (plan.Monitoring is { } monitoring)
+        if (options.Monitoring is { } monitoring)
             ports.CheckPort("monitoring port", $"{monitoring.Address}", monitoring.Port, "node.monitoring");
-        if (plan.Hub is { } hub)
-            ports.CheckHub(plan, hub, identity);
-        if (plan.Hospital is { } hospital)
+        if (options.Hub is { } hub)
+            ports.CheckHub(options, hub, identity);
+        if (options.Hospital is { } hospital)
         {
-            await new HospitalDiagnostics(_report, plan, clock).CheckAsync(hospital, trainers, isRunning);
+            await new HospitalDiagnostics(_report, options, clock).CheckAsync(hospital, trainers, isRunning);
             ports.CheckHospital(hospital);
-            await new HubAccessDiagnostics(_report, hospital, clock).CheckAsync(plan, identity, isRunning);
+            await new HubAccessDiagnostics(_report, hospital, clock).CheckAsync(options, identity, isRunning);
         }
         return _report.Findings;
     }
@@ -79,12 +79,12 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             _report.Add(Name, Health.Warn, left, notice.Number, notice.Fix);
     }
 
-    private static string CompareWithStart(NodePlan plan)
+    private static string CompareWithStart(NodeOptions options)
     {
-        var keys = string.Join(", ", StartedSettings.ListUnusedChanges(plan));
+        var keys = string.Join(", ", StartupSettings.ListUnusedChanges(options));
         if (keys.Length > 0)
             throw new FaultException(new Fault(NodeFaults.RestartNeeded,
-                $"The running node still uses the former values of {keys}.", plan.File, "Restart the node."));
+                $"The running node still uses the former values of {keys}.", options.File, "Restart the node."));
         return "it uses this node file";
     }
 }

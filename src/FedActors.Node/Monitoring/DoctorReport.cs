@@ -6,9 +6,9 @@ namespace FedActors.Node.Monitoring;
 /// <summary>Collects the findings of the <see cref="Doctor"/>, in the order of its checks.</summary>
 internal sealed class DoctorReport
 {
-    private readonly List<Finding> _findings = [];
+    private readonly List<DoctorFinding> _findings = [];
 
-    public IReadOnlyList<Finding> Findings => _findings;
+    public IReadOnlyList<DoctorFinding> Findings => _findings;
 
     /// <summary>Runs a check. It passes with the text that it returns, or fails with the faults that it throws.
     /// </summary>
@@ -40,8 +40,8 @@ internal sealed class DoctorReport
 
     public void Warn(string check, Fault fault) => Add(check, Health.Warn, fault.What, fault.Number, fault.Fix);
 
-    public void Add(string check, string what) => _findings.Add(new Finding(check, Health.Ok, what, "", ""));
+    public void Add(string check, string what) => _findings.Add(new DoctorFinding(check, Health.Ok, what, "", ""));
 
     public void Add(string check, Health health, string what, FaultNumber number, string fix) =>
-        _findings.Add(new Finding(check, health, what, number.Code(), fix));
+        _findings.Add(new DoctorFinding(check, health, what, number.Code(), fix));
 }

@@ -17,36 +17,36 @@ namespace FedActors.Node.Monitoring;
 
 /// <summary>Checks a hospital's datasets, studies, Python environments, privacy policy, ledger and release record.
 /// </summary>
-internal sealed class HospitalDiagnostics(DoctorReport report, NodePlan plan, TimeProvider clock)
+internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions options, TimeProvider clock)
 {
-    public async Task CheckAsync(HospitalPlan hospital, TrainerFactory trainers, bool isRunning)
+    public async Task CheckAsync(HospitalOptions hospital, TrainerFactory trainers, bool isRunning)
     {
         var patients = CheckDatasets(trainers);
-        var book = report.Check(
-            "studies", new StudyBookFile(plan.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
-        foreach (var study in book?.Studies ?? [])
+        var studyLog = report.Check(
+            "studies", new StudyLogFile(options.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
+        foreach (var study in studyLog?.Studies ?? [])
             CheckStudy(study);
-        if (book?.FindOldCopy(clock.GetUtcNow()) is { } oldCopy)
+        if (studyLog?.FindOldCopy(clock.GetUtcNow()) is { } oldCopy)
             report.Fail("old copy", [oldCopy]);
-        if (book?.Incidents.Open is [_, ..] incidents)
+        if (studyLog?.Incidents.Open is [_, ..] incidents)
             report.Fail("incidents", [.. incidents.Select(incident => incident.ToFault())]);
         foreach (var note in patients?.Notes ?? [])
             report.Add("note", note);
         foreach (var environment in hospital.Environments)
             await CheckEnvironmentAsync(environment);
         if (hospital.Privacy is { } privacy)
-            CheckPrivacy(privacy, patients, book, isRunning);
+            CheckPrivacy(privacy, patients, studyLog, isRunning);
         else
             report.Add("privacy", "no policy and no ledger, so the hospital declines every job with noise");
         report.Check(
-            "release record", () => $"intact, {new ReleaseFile(plan.Data, clock).Verify(_ => { }).Entries} entries");
+            "release record", () => $"intact, {new ReleaseFile(options.Data, clock).Verify(_ => { }).Entries} entries");
     }
 
     private LoadedTrainer? CheckDatasets(TrainerFactory trainers)
     {
         try
         {
-            var loaded = HospitalPatients.Load(plan.AsHospital(), trainers, isOnScreen: true).Loaded;
+            var loaded = HospitalPatients.Load(options.AsHospital(), trainers, isOnScreen: true).Loaded;
             foreach (var dataset in loaded.Datasets)
             {
                 if (dataset.Faults.IsEmpty)
@@ -66,7 +66,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodePlan plan, Ti
 
     private void CheckStudy(StudyEntry study)
     {
-        var node = plan.AsHospital();
+        var node = options.AsHospital();
         var check = $"study {study.Plan.Name}";
         var verdict = study.FindVerdict(clock.GetUtcNow());
         if (verdict == Protocol.Studies.Verdict.Pending || study.Amendment is not null)
@@ -99,7 +99,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodePlan plan, Ti
                 "On Linux, install bubblewrap and allow user namespaces. Then remove sandbox = optional.");
     }
 
-    private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, StudyBook? book, bool isRunning)
+    private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, StudyLog? studyLog, bool isRunning)
     {
         var policy = report.Check(
             "policy file", () => PolicyFile.Read(files.Policy), read => $"for the patients of '{read.Scope}'");
@@ -109,20 +109,20 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodePlan plan, Ti
         if (patients is { Trained: > 0 } && !policy.Modes.IsEmpty
             && policy.Misjudges(patients.Trained) is { } misjudged)
             report.Warn("policy file", misjudged);
-        report.Check("privacy ledger", () => ExamineLedger(files.Ledger, policy, book, isRunning));
+        report.Check("privacy ledger", () => ExamineLedger(files.Ledger, policy, studyLog, isRunning));
     }
 
-    private static string ExamineLedger(string path, HospitalPolicy policy, StudyBook? book, bool isRunning)
+    private static string ExamineLedger(string path, HospitalPolicy policy, StudyLog? studyLog, bool isRunning)
     {
-        var reading = LedgerReading.Of(path);
-        if (reading.Damage is { } damage)
+        var contents = LedgerContents.Of(path);
+        if (contents.Damage is { } damage)
             throw new FaultException(damage.ToFault(path));
-        var ledger = reading.Ledger!;
+        var ledger = contents.Ledger!;
         if (ledger.Scope != policy.Scope)
             throw new FaultException(new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope).ToFault(path));
-        if (book?.Scope?.Scope.FindChange(ledger) is { } change)
+        if (studyLog?.Scope?.Scope.FindChange(ledger) is { } change)
             throw new FaultException(change);
-        if (book?.FindUnreconciled(ledger.ReconciledAt) is { } unreconciled)
+        if (studyLog?.FindUnreconciled(ledger.ReconciledAt) is { } unreconciled)
             throw new FaultException(unreconciled);
         // A running node holds the ledger's lock, so the ledger is only read then.
         if (isRunning)

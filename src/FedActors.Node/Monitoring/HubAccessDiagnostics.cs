@@ -13,14 +13,14 @@ using FedActors.Runtime.Transport;
 namespace FedActors.Node.Monitoring;
 
 /// <summary>Checks that a hospital reaches each node of the hub, and that the hub accepts its identity.</summary>
-internal sealed class HubAccessDiagnostics(DoctorReport report, HospitalPlan hospital, TimeProvider clock)
+internal sealed class HubAccessDiagnostics(DoctorReport report, HospitalOptions hospital, TimeProvider clock)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    public async Task CheckAsync(NodePlan plan, MemberIdentity? identity, bool isRunning)
+    public async Task CheckAsync(NodeOptions options, MemberIdentity? identity, bool isRunning)
     {
         if (isRunning)
-            CheckContact(new HubContact(plan.Data));
+            CheckContact(new HubConnectivity(options.Data));
         // The check of the identity has already reported these problems.
         if (identity is null || identity.CheckCertificate(clock.GetUtcNow()) is not null)
             return;
@@ -28,9 +28,9 @@ internal sealed class HubAccessDiagnostics(DoctorReport report, HospitalPlan hos
             await CheckHubAsync(hub, identity);
     }
 
-    private void CheckContact(HubContact contact)
+    private void CheckContact(HubConnectivity connectivity)
     {
-        if (contact.FindFault(clock.GetUtcNow()) is { } fault)
+        if (connectivity.FindFault(clock.GetUtcNow()) is { } fault)
             report.Warn("connection to the hub", fault);
         else
             report.Add("connection to the hub", "the node is in contact with the hub");
@@ -64,7 +64,7 @@ internal sealed class HubAccessDiagnostics(DoctorReport report, HospitalPlan hos
                     $"the hub has version {version}, and this hospital has version {identity.Roster.Version}",
                     HospitalFaults.MembersDiffer, "Ask the hub's operator to run 'fedactors members push'.");
         }
-        catch (HubException trouble) when (trouble.Fault.Number == JobFaults.HubNotReady)
+        catch (HubException problem) when (problem.Fault.Number == JobFaults.HubNotReady)
         {
             report.Add("access to the hub", Health.Warn, $"{hub} accepts this site, but does not lead the hub",
                 JobFaults.HubNotReady, "Nothing, if another node of the hub leads. Otherwise try again in a moment.");

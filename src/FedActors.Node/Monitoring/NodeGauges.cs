@@ -16,25 +16,25 @@ namespace FedActors.Node.Monitoring;
 /// <param name="hub">Null at a hospital.</param>
 /// <param name="hospital">Null at a hub.</param>
 internal sealed class NodeGauges(
-    NodePlan plan, MemberIdentity identity, NodeHealth health, IMeterFactory meters, INeeds needs,
-    TimeProvider clock, HubCheck? hub = null, HospitalRole? hospital = null) : IHostedService
+    NodeOptions options, MemberIdentity identity, NodeHealth health, IMeterFactory meters, IAlertSource needs,
+    TimeProvider clock, HubHealthCheck? hub = null, HospitalRole? hospital = null) : IHostedService
 {
     // Finer steps would follow the rounds of a job, or the size of a hospital's snapshot.
     private const long DiskStepBytes = 100 << 20;
     private const long ContactStepSeconds = 60;
 
     private readonly Meter _meter = meters.Create(NodeMetrics.Name);
-    private volatile IReadOnlyList<Need>? _needs;
+    private volatile IReadOnlyList<Alert>? _alerts;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _meter.CreateObservableGauge("fedactors.build.info", () => new Measurement<int>(1,
-            Label("version", SoftwareVersion.Text), Label("role", Names.Of(plan.Role)),
+            Label("version", SoftwareVersion.Text), Label("role", EnumNames.Of(options.Role)),
             Label("site", identity.Name)), null, "The version of this node.");
         _meter.CreateObservableGauge("fedactors.ready", () => health.WasReady ? 1 : 0, null,
             "1 if the node can do its work. /readyz gives the reasons if it cannot.");
         _meter.CreateObservableGauge("fedactors.disk.free",
-            () => RoundDown(new DriveInfo(plan.Data).AvailableFreeSpace, DiskStepBytes), "By",
+            () => RoundDown(new DriveInfo(options.Data).AvailableFreeSpace, DiskStepBytes), "By",
             "Free disk space for the data folder, rounded down to 100 MiB.");
         _meter.CreateObservableGauge("fedactors.certificate.expiry.timestamp",
             () => new DateTimeOffset(identity.Certificate.NotAfter).ToUnixTimeSeconds(), "s",
@@ -44,7 +44,7 @@ internal sealed class NodeGauges(
         _meter.CreateObservableGauge("fedactors.waiting", () => MeasureNeeds(waiting => waiting.Count), null,
             "The approvals that wait for the data officer, or the jobs that wait or are stuck at the hub.");
         _meter.CreateObservableGauge("fedactors.waiting.longest", () => MeasureNeeds(waiting =>
-            waiting.Select(need => (clock.GetUtcNow() - need.Since).TotalSeconds).DefaultIfEmpty().Max()), "s",
+            waiting.Select(alert => (clock.GetUtcNow() - alert.Since).TotalSeconds).DefaultIfEmpty().Max()), "s",
             "How long the oldest of them has waited.");
         if (hub is not null)
             MeasureHub(hub);
@@ -62,27 +62,27 @@ internal sealed class NodeGauges(
     {
         try
         {
-            _needs = await needs.ListAsync(CancellationToken.None);
+            _alerts = await needs.ListAsync(CancellationToken.None);
         }
         catch (FaultException)
         {
-            _needs = null;
+            _alerts = null;
         }
     }
 
-    private IEnumerable<Measurement<double>> MeasureNeeds(Func<List<Need>, double> measure) => _needs is { } all
+    private IEnumerable<Measurement<double>> MeasureNeeds(Func<List<Alert>, double> measure) => _alerts is { } all
         ? needs.Kinds.Select(kind =>
-            new Measurement<double>(measure([.. all.Where(need => need.Kind == kind)]), Label("kind", kind)))
+            new Measurement<double>(measure([.. all.Where(alert => alert.Kind == kind)]), Label("kind", kind)))
         : [];
 
-    private void MeasureHub(HubCheck check) => _meter.CreateObservableGauge("fedactors.hospital.connected",
+    private void MeasureHub(HubHealthCheck check) => _meter.CreateObservableGauge("fedactors.hospital.connected",
         () => check.Connections.Select(one => new Measurement<int>(one.Value ? 1 : 0, Label("hospital", $"{one.Key}"))),
         null, "1 if the hospital is connected to this hub. Only the node that leads the hub knows.");
 
     private void MeasureHospital(HospitalRole role)
     {
         _meter.CreateObservableGauge("fedactors.hub.contact.timestamp",
-            () => RoundDown(role.Contact.HeardAt?.ToUnixTimeSeconds() ?? 0, ContactStepSeconds), "s",
+            () => RoundDown(role.Connectivity.HeardAt?.ToUnixTimeSeconds() ?? 0, ContactStepSeconds), "s",
             "The minute in which the hub was last heard.");
         if (role.Privacy is not { Policy.Scope: var scope, Ledger: { } ledger })
             return;

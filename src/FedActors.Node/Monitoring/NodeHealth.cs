@@ -14,9 +14,9 @@ public sealed class NodeHealth(HealthCheckService checks)
     public bool WasReady { get; private set; }
 
     /// <summary>Finds the reasons why the node cannot do its work now. There are none if it can.</summary>
-    public async Task<ImmutableArray<Fault>> CheckAsync(CancellationToken cancel)
+    public async Task<ImmutableArray<Fault>> CheckAsync(CancellationToken cancellationToken)
     {
-        var faults = ListFaults(await checks.CheckHealthAsync(check => check.Tags.Contains(Tag), cancel));
+        var faults = ListFaults(await checks.CheckHealthAsync(check => check.Tags.Contains(Tag), cancellationToken));
         WasReady = faults.IsEmpty;
         return faults;
     }
@@ -29,7 +29,7 @@ public sealed class NodeHealth(HealthCheckService checks)
             if (check.Exception is FaultException found)
                 faults.AddRange(found.Faults);
             else if (check.Exception is { } failure)
-                faults.Add(new Fault(OwnFaults.Unexpected,
+                faults.Add(new Fault(InternalFaults.Unexpected,
                     $"An unexpected error occurred: {UnexpectedError.Locate(failure)}.", $"health check '{name}'",
                     "Run 'fedactors doctor'. If it finds nothing, please report the error."));
         }

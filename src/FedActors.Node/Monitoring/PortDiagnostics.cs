@@ -15,7 +15,7 @@ namespace FedActors.Node.Monitoring;
 /// </summary>
 internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
 {
-    public void CheckHub(NodePlan plan, HubPlan hub, MemberIdentity? identity)
+    public void CheckHub(NodeOptions options, HubNodeOptions hub, MemberIdentity? identity)
     {
         if (hub.Cluster is { } cluster)
             CheckCluster(cluster);
@@ -25,7 +25,7 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
         // A node that is only an aggregator has no hospitals' port, but it has a management port.
         if (hub.Cluster is null || hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
         {
-            if (hub.PortTakenTwice(address, plan.File) is { } taken)
+            if (hub.PortTakenTwice(address, options.File) is { } taken)
                 report.Fail("ports", taken);
             CheckPort("hospitals' port", hub.ListenBeside(address), address.Port);
         }
@@ -33,7 +33,7 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
             CheckManagement(management.Listen, hub.ManagementPortBeside(address), "node.hub");
     }
 
-    public void CheckHospital(HospitalPlan hospital)
+    public void CheckHospital(HospitalOptions hospital)
     {
         if (hospital.Cluster is { } cluster)
             CheckCluster(cluster);
@@ -62,7 +62,7 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
             }
         });
 
-    private void CheckCluster(ClusterPlan cluster) => CheckPort("cluster port",
+    private void CheckCluster(HubClusterOptions cluster) => CheckPort("cluster port",
         cluster.Listen.Length > 0 ? cluster.Listen : cluster.Self.Host, cluster.Self.Port);
 
     // A frozen node still holds its folder, and the system still accepts connections for it.

@@ -12,7 +12,7 @@ using Microsoft.Data.Sqlite;
 namespace FedActors.Node.Monitoring;
 
 /// <summary>Checks a node's data folder, its free disk space, and that its journal makes each commit durable.</summary>
-internal sealed class StorageDiagnostics(DoctorReport report, NodePlan plan, TimeProvider clock)
+internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOptions, TimeProvider clock)
 {
     public const long MinFreeBytes = 200L << 20;
     private const long LowFreeBytes = 2L << 30;
@@ -23,26 +23,26 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodePlan plan, Tim
         var isRunning = false;
         try
         {
-            PrivateFile.MakeFolder(plan.Data);
-            using var held = FolderLock.Hold(plan.Data);
+            PrivateFile.MakeFolder(nodeOptions.Data);
+            using var held = FolderLock.Hold(nodeOptions.Data);
             isRunning = held is null;
-            report.Add("data folder", isRunning ? $"{plan.Data}: in use by a running node"
-                : $"{plan.Data}: writable, and no node is using it");
+            report.Add("data folder", isRunning ? $"{nodeOptions.Data}: in use by a running node"
+                : $"{nodeOptions.Data}: writable, and no node is using it");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             report.Fail("data folder", new Fault(FileFaults.OutputUnwritable,
                 $"The folder cannot be written: {e.Message.TrimEnd('.')}.",
-                plan.Data, "Set node.data to a folder that this user may write."));
+                nodeOptions.Data, "Set node.data to a folder that this user may write."));
         }
         return isRunning;
     }
 
     public void CheckDisk()
     {
-        if (!Directory.Exists(plan.Data))
+        if (!Directory.Exists(nodeOptions.Data))
             return;
-        var free = new DriveInfo(Path.GetFullPath(plan.Data)).AvailableFreeSpace;
+        var free = new DriveInfo(Path.GetFullPath(nodeOptions.Data)).AvailableFreeSpace;
         var what = string.Create(CultureInfo.InvariantCulture,
             $"{free / (double)(1 << 30):F1} GiB free for the data folder");
         const string fix = "Free some disk space. If the disk is full, the node stops its work until there is space. "
@@ -55,21 +55,21 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodePlan plan, Tim
 
     public void CheckJournal(bool isRunning)
     {
-        if (plan.Storage.Postgresql is { } server)
+        if (nodeOptions.Storage.Postgresql is { } server)
         {
             report.Check("journal", () => ExaminePostgres(server));
             return;
         }
-        if (plan.Hub is not null)
+        if (nodeOptions.Hub is not null)
             report.Add("clock against others",
                 "not compared: a hub without a database server has no other clock to ask");
-        if (plan.Hub?.Cluster is not { } cluster || cluster.Roles.Contains(ClusterRole.Coordinating))
+        if (nodeOptions.Hub?.Cluster is not { } cluster || cluster.Roles.Contains(ClusterRole.Coordinating))
             report.Check("journal", () => ExamineSqlite(isRunning));
     }
 
     private string ExamineSqlite(bool isRunning)
     {
-        var file = Path.Combine(plan.Data, "state.db");
+        var file = Path.Combine(nodeOptions.Data, "state.db");
         if (!File.Exists(file))
             return "none yet; the node creates the journal at its first start";
         try
@@ -109,7 +109,7 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodePlan plan, Tim
     }
 
     // Connects as the node does at its start, and refuses a server that does not wait for its disk.
-    private string ExaminePostgres(PostgresPlan server)
+    private string ExaminePostgres(PostgresOptions server)
     {
         var database = PostgresDatabase.Open(server);
         using var connection = database.Connect();

@@ -8,7 +8,7 @@ using FedActors.Runtime.Faults;
 namespace FedActors.Node.Monitoring;
 
 /// <summary>A hub's jobs that wait, or whose round takes very long. A paused job needs nobody.</summary>
-internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) : INeeds
+internal sealed class StuckJobs(NodeOptions node, HubRole hub, TimeProvider clock) : IAlertSource
 {
     private const string Job = "job";
 
@@ -16,12 +16,13 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
 
     public IReadOnlyList<string> Kinds => [Job];
 
-    public async Task<IReadOnlyList<Need>> ListAsync(CancellationToken cancel)
+    public async Task<IReadOnlyList<Alert>> ListAsync(CancellationToken cancellationToken)
     {
         try
         {
-            var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
-            return [.. view.Jobs.Select(Describe).OfType<Need>()];
+            var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(
+                new SchedulerProtocol.ViewRequested(), cancellationToken);
+            return [.. view.Jobs.Select(Describe).OfType<Alert>()];
         }
         catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.NodeNotLeading)
         {
@@ -29,7 +30,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
         }
     }
 
-    private Need? Describe(SchedulerProtocol.JobView job)
+    private Alert? Describe(SchedulerProtocol.JobView job)
     {
         if (job.Stage.IsOver())
         {
@@ -41,7 +42,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
         if (job.Stage != JobStage.Waiting && !(job.Stage == JobStage.Running && isDue))
             return null;
         var name = job.Job.Name;
-        return new Need(Job, name, since,
+        return new Alert(Job, name, since,
             $"Job {name} has committed no round since {since:u}. 'fedactors rounds explain --job {name}' says why.")
         {
             IsDue = isDue,

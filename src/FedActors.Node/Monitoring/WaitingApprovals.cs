@@ -4,7 +4,7 @@ using FedActors.Node.Configuration;
 namespace FedActors.Node.Monitoring;
 
 /// <summary>The studies, jobs and incidents that wait for a hospital's data officer.</summary>
-internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INeeds
+internal sealed class WaitingApprovals(NodeOptions node, TimeProvider clock) : IAlertSource
 {
     private const string Study = "study-approval";
     private const string Job = "job-approval";
@@ -14,26 +14,26 @@ internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INee
 
     public IReadOnlyList<string> Kinds => [Study, Job, Incident];
 
-    public Task<IReadOnlyList<Need>> ListAsync(CancellationToken cancel) =>
-        Task.FromResult<IReadOnlyList<Need>>([.. _officer.ListStudies().SelectMany(List)]);
+    public Task<IReadOnlyList<Alert>> ListAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<Alert>>([.. _officer.ListStudies().SelectMany(List)]);
 
-    private IEnumerable<Need> List(StudyReview review)
+    private IEnumerable<Alert> List(StudyReview review)
     {
         var advice = node.Hospital!.Console.Intranet is { Address: var address }
             ? $"Open https://{address}/"
             : "Run 'fedactors console --config NODE.conf'.";
         var name = review.Plan.Name;
         if (review.NeedsDecision)
-            yield return new Need(Study, name, review.Study.Versions[^1].At,
+            yield return new Alert(Study, name, review.Study.Versions[^1].At,
                 $"Study {name} of {review.Study.Newest.Author} waits for the data officer. {advice}");
         foreach (var job in review.Waiting)
-            yield return new Need(Job, job.Name, job.ReceivedAt,
+            yield return new Alert(Job, job.Name, job.ReceivedAt,
                 $"The job {job.Name} of {job.Signed.Author} waits for the data officer. {advice}");
         foreach (var job in review.Held)
-            yield return new Need(Job, job.Name, job.Held!.At,
+            yield return new Alert(Job, job.Name, job.Held!.At,
                 $"The result of job {job.Name} waits for the data officer. {advice}");
         foreach (var incident in review.Incidents.Where(incident => incident.Acknowledgement is null))
-            yield return new Need(Incident, name, incident.At,
+            yield return new Alert(Incident, name, incident.At,
                 $"{incident.Headline}. It waits for the data officer. {advice}");
     }
 }

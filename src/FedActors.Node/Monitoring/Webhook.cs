@@ -9,10 +9,11 @@ using Microsoft.Extensions.Logging;
 
 namespace FedActors.Node.Monitoring;
 
-/// <summary>Posts one message for each <see cref="Need"/> to <c>node.webhook</c>. A file remembers what the receiver
+/// <summary>Posts one message for each <see cref="Alert"/> to <c>node.webhook</c>. A file remembers what the receiver
 /// has accepted. So a restart loses no message. A restarted hub may report a stuck job again.</summary>
 internal sealed class Webhook(
-    NodePlan node, MemberIdentity identity, INeeds needs, TimeProvider clock, ILogger<Webhook> log) : BackgroundService
+    NodeOptions node, MemberIdentity identity, IAlertSource needs, TimeProvider clock, ILogger<Webhook> log)
+        : BackgroundService
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMinutes(1);
@@ -38,15 +39,15 @@ internal sealed class Webhook(
     }
 
     // Returns the reason of a failure. It never holds the address, which may be a secret.
-    private async Task<string?> TryTellAsync(HttpClient http, CancellationToken stop)
+    private async Task<string?> TryTellAsync(HttpClient http, CancellationToken cancellationToken)
     {
         try
         {
-            var due = (await needs.ListAsync(stop)).Where(need => need.IsDue).ToList();
-            var told = File.Exists(_file) ? (await File.ReadAllLinesAsync(_file, stop)).ToHashSet() : [];
+            var due = (await needs.ListAsync(cancellationToken)).Where(alert => alert.IsDue).ToList();
+            var told = File.Exists(_file) ? (await File.ReadAllLinesAsync(_file, cancellationToken)).ToHashSet() : [];
             foreach (var need in due.Where(need => !told.Contains(Identify(need))))
             {
-                using var answer = await http.PostAsync(node.Webhook, Describe(need), stop);
+                using var answer = await http.PostAsync(node.Webhook, Describe(need), cancellationToken);
                 if (!answer.IsSuccessStatusCode)
                     return $"HTTP status {(int)answer.StatusCode}";
                 told.Add(Identify(need));
@@ -60,7 +61,7 @@ internal sealed class Webhook(
             return null;
         }
         // No failure here may stop the node.
-        catch (Exception e) when (!stop.IsCancellationRequested)
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
             return e switch
             {
@@ -71,18 +72,18 @@ internal sealed class Webhook(
         }
     }
 
-    private static string Identify(Need need) => $"{need.Kind} {need.Name} {need.Since:O}";
+    private static string Identify(Alert alert) => $"{alert.Kind} {alert.Name} {alert.Since:O}";
 
     // Slack, Mattermost and Rocket.Chat show the key text.
-    private StringContent Describe(Need need)
+    private StringContent Describe(Alert alert)
     {
         var message = new
         {
-            Text = $"FedActors at {identity.Name}: {need.Text}",
+            Text = $"FedActors at {identity.Name}: {alert.Text}",
             Site = identity.Name,
-            need.Kind,
-            need.Name,
-            need.Since,
+            alert.Kind,
+            alert.Name,
+            alert.Since,
         };
         return new StringContent(
             JsonSerializer.Serialize(message, JsonSerializerOptions.Web), null, "application/json");

@@ -8,7 +8,7 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Node.Roles;
 
 /// <summary>Keeps other nodes out of this node's data folder.</summary>
-internal sealed class DataFolder(NodePlan plan, MemberIdentity identity) : IDisposable
+internal sealed class DataFolder(NodeOptions options, MemberIdentity identity) : IDisposable
 {
     private FileStream? _lock;
 
@@ -17,22 +17,22 @@ internal sealed class DataFolder(NodePlan plan, MemberIdentity identity) : IDisp
     public void Claim()
     {
         _lock = HoldFolder();
-        new UnfinishedRestore(plan.Data).ThrowIfMarked();
-        identity.RememberIn(plan.Data);
+        new UnfinishedRestore(options.Data).ThrowIfMarked();
+        identity.RememberIn(options.Data);
     }
 
     public void Dispose() => _lock?.Dispose();
 
     private FileStream HoldFolder()
     {
-        var folder = plan.Data;
+        var folder = options.Data;
         try
         {
             PrivateFile.MakeFolder(folder);
             var held = FolderLock.Hold(folder) ?? throw new FaultException(new Fault(
                 HospitalFaults.NodeFolderInUse, "Another node uses this folder.",
                 folder, "Give each node its own data folder, or stop the other node."));
-            StartedSettings.Remember(plan);
+            StartupSettings.Remember(options);
             return held;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

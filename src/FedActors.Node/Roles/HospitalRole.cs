@@ -34,18 +34,18 @@ using Microsoft.Extensions.Hosting;
 namespace FedActors.Node.Roles;
 
 /// <summary>A hospital's node: its patients, policy, ledger, agent and connection to the hub.</summary>
-internal sealed class HospitalRole : IRole
+internal sealed class HospitalRole : INodeRole
 {
-    private readonly NodePlan _plan;
-    private readonly HospitalPlan _hospital;
+    private readonly NodeOptions _options;
+    private readonly HospitalOptions _hospital;
     private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
     private readonly HospitalPatients _patients;
     private readonly HospitalPolicy? _firstPolicy;
     // The trainers share the actors' log, so that their lines stay in order.
     private ILoggingAdapter _log = NoLogger.Instance;
-    private PolicyWatch? _policy;
-    private ReadingWatch? _readings;
+    private PolicyWatcher? _policy;
+    private IncidentRecorder? _readings;
     private IActorRef _agent = ActorRefs.Nobody;
     private IHubClient? _hub;
     private JobPreparation? _preparation;
@@ -54,12 +54,12 @@ internal sealed class HospitalRole : IRole
     /// <exception cref="FaultException">The patients, the policy or the storage cannot be used.</exception>
     /// <exception cref="OperationCanceledException">The node was stopped while it read the patients.</exception>
     public HospitalRole(
-        NodePlan plan, MemberIdentity identity, DataFolder folder, TrainerFactory trainers, TimeProvider clock,
+        NodeOptions options, MemberIdentity identity, DataFolder folder, TrainerFactory trainers, TimeProvider clock,
         IHostApplicationLifetime lifetime)
     {
-        _plan = plan;
-        Contact = new HubContact(plan.Data);
-        Started = plan.AsHospital();
+        _options = options;
+        Connectivity = new HubConnectivity(options.Data);
+        Started = options.AsHospital();
         _hospital = Started.Settings;
         _identity = identity;
         _clock = clock;
@@ -70,10 +70,10 @@ internal sealed class HospitalRole : IRole
         if (_hospital.Privacy is { } files)
             _firstPolicy = PolicyFile.Read(files.Policy);
         folder.Claim();
-        Database = StateDatabase.Open(plan.Storage, plan.Data);
-        Book = new StudyBookFile(plan.Data);
-        Releases = new ReleaseFile(plan.Data, clock);
-        ClockWatch = new ClockWatch(plan.Data, clock);
+        Database = StateDatabase.Open(options.Storage, options.Data);
+        StudyLog = new StudyLogFile(options.Data);
+        Releases = new ReleaseFile(options.Data, clock);
+        ClockWatch = new ClockMonitor(options.Data, clock);
     }
 
     /// <summary>The node file as it was at the start.</summary>
@@ -81,23 +81,23 @@ internal sealed class HospitalRole : IRole
 
     public StateDatabase Database { get; }
 
-    public StudyBookFile Book { get; }
+    public StudyLogFile StudyLog { get; }
 
     public ReleaseFile Releases { get; }
 
     /// <summary>Null before the actors have started.</summary>
-    public RecordKeeper? Keeper { get; private set; }
+    public RollbackDetector? RollbackDetector { get; private set; }
 
-    public ClockWatch ClockWatch { get; }
+    public ClockMonitor ClockWatch { get; }
 
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
-    public SitePrivacy? Privacy => _policy?.Read();
+    public HospitalPrivacyOptions? Privacy => _policy?.Read();
 
     /// <summary>What the check of each dataset found at the node's start.</summary>
     public ImmutableArray<CheckedDataset> Datasets => _patients.Loaded.Datasets;
 
     /// <summary>Whether the hub answers.</summary>
-    public HubContact Contact { get; }
+    public HubConnectivity Connectivity { get; }
 
     private HospitalId Id => new(_identity.Name);
 
@@ -112,7 +112,7 @@ internal sealed class HospitalRole : IRole
     public Task StartAsync(ActorSystem system)
     {
         _log = system.Log;
-        _log.Info("{Patients}", _patients.Remember(_plan.Data));
+        _log.Info("{Patients}", _patients.Remember(_options.Data));
         foreach (var note in _patients.Loaded.Notes)
             _log.Warning("{Note}", note);
         foreach (var dataset in _patients.Loaded.Datasets)
@@ -120,13 +120,13 @@ internal sealed class HospitalRole : IRole
             foreach (var fault in dataset.Faults)
                 _log.Error("New studies cannot use dataset {Dataset}: {Fault}", dataset.Name, fault);
         }
-        if (Book.Read().Damage is { } damage)
+        if (StudyLog.Read().Damage is { } damage)
             _log.Error("{Fault}", damage);
         if (_hospital.Privacy is { } files)
-            _policy = new PolicyWatch(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
-        if (Book.Read().FindUnreconciled(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
+            _policy = new PolicyWatcher(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
+        if (StudyLog.Read().FindUnreconciled(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
             _log.Error("{Fault}", unreconciled);
-        if (Book.Read().FindOldCopy(_clock.GetUtcNow()) is { } oldCopy)
+        if (StudyLog.Read().FindOldCopy(_clock.GetUtcNow()) is { } oldCopy)
             _log.Error("{Fault}", oldCopy);
         var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
         var https = new HubClient(_identity, addresses, _hospital.Proxy, _clock, _hospital.Cluster is not null);
@@ -134,7 +134,7 @@ internal sealed class HospitalRole : IRole
         _preparation.Start();
         _agent = StartAgent(system);
         var connection = Connect(system, _agent, https);
-        system.ActorOf(MembersWatch.Props(_identity, connection), "members");
+        system.ActorOf(MembersFileWatcher.Props(_identity, connection), "members");
         return Task.CompletedTask;
     }
 
@@ -157,26 +157,26 @@ internal sealed class HospitalRole : IRole
 
     private IActorRef StartAgent(ActorSystem system)
     {
-        var security = new SiteSecurity(_identity.SiteKey, _identity.Roster, SecureRandomSource.Instance)
+        var security = new SecureAggregationOptions(_identity.SiteKey, _identity.Roster, SecureRandomSource.Instance)
         {
             Newest = () => _identity.Roster,
         };
-        var store = new JobFolder(Path.Combine(_plan.Data, JobFolder.Name));
-        _readings = new ReadingWatch(Book, store, _clock, line => MachineHost.Write(_log, line));
+        var store = new JobFolder(Path.Combine(_options.Data, JobFolder.Name));
+        _readings = new IncidentRecorder(StudyLog, store, _clock, line => MachineHost.Write(_log, line));
         _readings.Start();
-        var site = new HospitalSite(Id, _patients.Loaded.Data, security, _plan.Analyses.Create)
+        var site = new HospitalSite(Id, _patients.Loaded.Data, security, _options.Analyses.Create)
         {
             Privacy = Privacy,
             ReadPrivacy = _policy is null ? null : _policy.Read,
-            Studies = new SiteStudies(Book, new StudyReader(_plan.Analyses.Create), _clock)
+            Studies = new HospitalStudies(StudyLog, new StudyReader(_options.Analyses.Create), _clock)
             {
                 ListDatasets = ListDatasets,
-                Trial = new TrialReader(_plan.Analyses, ThreadClock.Limit),
+                Trial = new RequestCostCheck(_options.Analyses, ThreadClock.Limit),
                 OnEnded = () => StudyEnded?.Invoke(),
                 OnAsked = _preparation!.OnAsked,
                 FindObstacle = _preparation.FindObstacle,
             },
-            ReadFile = new FileStore(_plan.Data).Read,
+            ReadFile = new FileStore(_options.Data).Read,
             Store = store,
             Readings = _readings,
             Updates = _hospital.Limits,
@@ -185,22 +185,22 @@ internal sealed class HospitalRole : IRole
             KeepResult = KeepResult,
         };
         ReportUnfinishedJobs(site, store);
-        Keeper = CreateKeeper(site);
-        site = site with { Keeper = Keeper };
+        RollbackDetector = CreateKeeper(site);
+        site = site with { RollbackDetector = RollbackDetector };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
-            HospitalAgent.Props(site), MainActors.HospitalAgent, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1),
+            HospitalAgent.Props(site), ActorNames.HospitalAgent, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1),
             randomFactor: 0.2, maxNrOfRetries: -1);
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
     }
 
-    private RecordKeeper CreateKeeper(HospitalSite site)
+    private RollbackDetector CreateKeeper(HospitalSite site)
     {
-        var others = new WitnessFile(_plan.Data, text => _log.Warning("{Trouble}", text));
-        return new RecordKeeper(site, Book, Releases, others.Read(), line => MachineHost.Write(_log, line))
+        var others = new WitnessFile(_options.Data, text => _log.Warning("{Trouble}", text));
+        return new RollbackDetector(site, StudyLog, Releases, others.Read(), line => MachineHost.Write(_log, line))
         {
             Save = others.TryWrite,
-            OnWitnessed = entries => Book.Witnessed.TryWrite(entries),
+            OnWitnessed = entries => StudyLog.Witnessed.TryWrite(entries),
         };
     }
 
@@ -212,15 +212,15 @@ internal sealed class HospitalRole : IRole
         var settings = new HubConnection.ConnectionSettings(
             Id, _identity.SiteKey, () => _identity.Roster, _hub, SecureRandomSource.Instance, _clock)
         {
-            Contact = Contact,
-            HearTime = ClockWatch.Compare,
-            FetchMembers = stop => FetchMembersAsync(https.Leader.ListNodes(), stop),
+            Connectivity = Connectivity,
+            ReportTime = ClockWatch.Compare,
+            FetchMembers = cancellationToken => FetchMembersAsync(https.Leader.ListNodes(), cancellationToken),
             CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };
         return system.ActorOf(HubConnection.Props(settings, agent), "connection");
     }
 
-    private static void Join(ActorSystem system, ClusterPlan cluster)
+    private static void Join(ActorSystem system, HubClusterOptions cluster)
     {
         system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
         HubCluster.Of(system)!.JoinSeedNodes(cluster.Nodes.Select(HubCluster.AddressOf));
@@ -229,12 +229,12 @@ internal sealed class HospitalRole : IRole
     // The node may have been updated since these jobs began. A job keeps its keys until its last result.
     private void ReportUnfinishedJobs(HospitalSite site, JobFolder store)
     {
-        var book = Book.Read();
-        var judge = new StudyJudge(site.Studies!.Reader, book, site.GatherFacts());
-        var jobs = book.Studies.SelectMany(study => study.Jobs);
-        foreach (var job in jobs.Where(job => File.Exists(store.NameFile(job.Name, KeptFile.Keys))))
+        var studyLog = StudyLog.Read();
+        var authorizer = new JobAuthorizer(site.Studies!.Reader, studyLog, site.GatherFacts());
+        var jobs = studyLog.Studies.SelectMany(study => study.Jobs);
+        foreach (var job in jobs.Where(job => File.Exists(store.NameFile(job.Name, JobFileKind.Keys))))
         {
-            if (judge.Judge(job.Hash) is { Verdict: not Verdict.Approved } answer)
+            if (authorizer.Judge(job.Hash) is { Verdict: not Verdict.Approved } answer)
                 _log.Warning("Job {Job} is unfinished, and this hospital does not go on with it: {Reason}",
                     job.Name, answer);
             else
@@ -247,7 +247,7 @@ internal sealed class HospitalRole : IRole
     {
         try
         {
-            new KeptResults(_plan.Data).Keep(job, outcome);
+            new ResultStore(_options.Data).Keep(job, outcome);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -270,15 +270,16 @@ internal sealed class HospitalRole : IRole
     }
 
     // Only one node of the hub may have the new file so far.
-    private async Task FetchMembersAsync(ImmutableArray<HostPort> nodes, CancellationToken stop)
+    private async Task FetchMembersAsync(ImmutableArray<HostPort> nodes, CancellationToken cancellationToken)
     {
         var known = _identity.Roster.Version;
         for (var first = 0; first < nodes.Length && _identity.Roster.Version == known; first++)
-            await _membership!.RefreshAsync(_identity, nodes[first..], stop);
+            await _membership!.RefreshAsync(_identity, nodes[first..], cancellationToken);
     }
 
-    // If the ledger cannot be opened, the hospital declines each job with noise. Jobs without noise are not affected.
-    private SitePrivacy OpenLedger(HospitalPolicy policy, string path)
+    // If the ledger cannot be opened, the hospital declines each job with differential privacy. Jobs without noise are
+    // not affected.
+    private HospitalPrivacyOptions OpenLedger(HospitalPolicy policy, string path)
     {
         var ledger = PrivacyLedgerFile.Open(path, policy.Scope, isFlushed: true, out var refusal);
         if (refusal is not null)
@@ -287,7 +288,7 @@ internal sealed class HospitalRole : IRole
         if (ledger is not null)
             NoteLedger(ledger.Ledger, path);
         // Each snapshot says whether its dataset has this column.
-        return new SitePrivacy(
+        return new HospitalPrivacyOptions(
             policy, ledger, refusal, SecureRandomSource.Instance, _clock, PatientSource.PatientColumn);
     }
 
@@ -297,12 +298,12 @@ internal sealed class HospitalRole : IRole
         var first = new StudyEvent.ScopeRecorded(_clock.GetUtcNow(), PrivacyScope.Identify(ledger), "", "");
         try
         {
-            Book.Write(book => book.Scope is null ? first : null);
-            if (Book.Read().Scope?.Scope.FindChange(ledger) is { } change)
+            StudyLog.Write(studyLog => studyLog.Scope is null ? first : null);
+            if (StudyLog.Read().Scope?.Scope.FindChange(ledger) is { } change)
                 _log.Error("{Fault}", change);
-            // A reconciliation needs a stopped node, and knows no node file. It reaches the log through the book.
-            foreach (var entry in ledger.ReconciledAt < 0 ? [] : new LedgerCare(path).ListReconciliations())
-                Book.Write(book => book.Reconciliations.Contains(entry.Record) ? null : entry);
+            // A reconciliation needs a stopped node, and knows no node file. It reaches the log through the study log.
+            foreach (var entry in ledger.ReconciledAt < 0 ? [] : new LedgerMaintenance(path).ListReconciliations())
+                StudyLog.Write(log => log.Reconciliations.Contains(entry.Record) ? null : entry);
         }
         catch (FaultException e)
         {

@@ -20,23 +20,23 @@ using Microsoft.Extensions.Logging;
 namespace FedActors.Node.Roles;
 
 /// <summary>A node of the hub. It coordinates jobs, adds sealed vectors, or does both.</summary>
-internal sealed class HubRole : IRole
+internal sealed class HubRole : INodeRole
 {
-    private readonly NodePlan _plan;
-    private readonly HubPlan _hub;
+    private readonly NodeOptions _options;
+    private readonly HubNodeOptions _hub;
     private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
-    private readonly IPeopleRoutes _people;
+    private readonly IUserRoutes _people;
     private HospitalPort? _port;
 
     /// <exception cref="FaultException">The ports or the storage cannot be used.</exception>
     public HubRole(
-        NodePlan plan, MemberIdentity identity, DataFolder folder, TimeProvider clock, IPeopleRoutes people,
+        NodeOptions options, MemberIdentity identity, DataFolder folder, TimeProvider clock, IUserRoutes people,
         ILogger<HubRole> log)
     {
         _people = people;
-        _plan = plan;
-        _hub = plan.Hub!;
+        _options = options;
+        _hub = options.Hub!;
         _identity = identity;
         _clock = clock;
         foreach (var awaited in _hub.Cluster?.Hospitals.Except(_identity.Roster.Hospitals) ?? [])
@@ -46,9 +46,9 @@ internal sealed class HubRole : IRole
         if (_hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
             return;
         Address = _hub.Address ?? _identity.HubAddress;
-        if (_hub.PortTakenTwice(Address, plan.File) is { } taken)
+        if (_hub.PortTakenTwice(Address, options.File) is { } taken)
             throw new FaultException(taken);
-        Database = StateDatabase.Open(plan.Storage, plan.Data);
+        Database = StateDatabase.Open(options.Storage, options.Data);
     }
 
     public StateDatabase? Database { get; }
@@ -83,7 +83,7 @@ internal sealed class HubRole : IRole
         }
         IActorRef gateway = ActorRefs.Nobody;
         IActorRef leader = ActorRefs.Nobody;
-        var files = Files = new HospitalFiles(_plan.Data);
+        var files = Files = new HospitalFiles(_options.Data);
         if (Address is not null)
         {
             // The journal takes a second to start. Start it now, in parallel with the rest.
@@ -91,11 +91,11 @@ internal sealed class HubRole : IRole
             gateway = system.ActorOf(HospitalGateway.Props(identity, _clock, files), HubCluster.GatewayName);
             leader = StartLeader(system, identity, gateway);
         }
-        system.ActorOf(MembersWatch.Props(_identity, gateway), "members");
+        system.ActorOf(MembersFileWatcher.Props(_identity, gateway), "members");
         Operators = new OperatorHub(leader, () => ListNodes(system), _clock)
         {
-            Storage = () => StorageTrouble.Of(system).Now,
-            Folder = _plan.Data,
+            Storage = () => StorageHealth.Of(system).Now,
+            Folder = _options.Data,
             Identity = _identity,
             Requests = Database is null ? null : new WaitingRequests(_identity, new RequestStore(Database)),
             Trail = Database is null ? null : new AuditTrail(Database),
@@ -159,15 +159,15 @@ internal sealed class HubRole : IRole
         };
         var listen = _hub.ListenBeside(address);
         var published = _identity.Members.List.Hubs.Select(hub => hub.Host);
-        var tls = TlsVersion.Choose(_plan.HasTls13Server, [listen, address.Host, .. published]);
+        var tls = TlsVersion.Choose(_options.HasTls13Server, [listen, address.Host, .. published]);
         try
         {
             _port = await HospitalPort.OpenAsync(
                 listen, address.Port, _identity, gateway, files, _clock, system.Log, services, tls);
         }
-        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
+        catch (Exception e) when (PortDiagnosis.FindCause(e) is { } cause)
         {
-            throw PortTrouble.Explain(cause, address.Port);
+            throw PortDiagnosis.Explain(cause, address.Port);
         }
     }
 
@@ -189,7 +189,8 @@ internal sealed class HubRole : IRole
             return;
         }
         var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
-        var singleton = ClusterSingletonManager.Props(HubTurn.Props(leader), new LeaderProtocol.Resign(), turns);
+        var singleton =
+            ClusterSingletonManager.Props(LeaderSingleton.Props(leader), new LeaderProtocol.Resign(), turns);
         system.ActorOf(singleton, "turn");
     }
 

@@ -53,7 +53,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     /// <summary>Begins the work.</summary>
     public void Start() => _work = Task.Run(RunAsync);
 
-    /// <inheritdoc cref="SiteStudies.OnAsked"/>
+    /// <inheritdoc cref="HospitalStudies.OnAsked"/>
     public void OnAsked(ImmutableArray<Digest> requests)
     {
         _asked = [.. requests];
@@ -61,7 +61,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         Wake();
     }
 
-    /// <inheritdoc cref="SiteStudies.FindObstacle"/>
+    /// <inheritdoc cref="HospitalStudies.FindObstacle"/>
     public Fault? FindObstacle(CompiledJob job)
     {
         if (job.Terms.Files.IsEmpty)
@@ -90,8 +90,8 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         {
             try
             {
-                if (hospital.Book.Read() is { Damage: null } book)
-                    Prepare(book);
+                if (hospital.StudyLog.Read() is { Damage: null } studyLog)
+                    Prepare(studyLog);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -100,12 +100,12 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         }
     }
 
-    private void Prepare(StudyBook book)
+    private void Prepare(StudyLog studyLog)
     {
         var hasHeardHub = _hasHeardHub;
         var now = clock.GetUtcNow();
         var limit = (hospital.Privacy?.Policy.Updates ?? hospital.Started.Settings.Limits).MaximumUnapprovedFiles;
-        var demands = FileDemand.List(book, now, IsUnfinished, limit);
+        var demands = RequiredFiles.List(studyLog, now, IsUnfinished, limit);
         var admitted = demands.Where(demand => !demand.IsAboveLimit).Select(demand => demand.Job.Terms).ToList();
         Fetch(admitted);
         // A stranger's files may take long to check. So approved jobs come first, and each answer counts at once.
@@ -115,7 +115,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
             _obstacles.Remove(ended, out _);
 
         // Until the hub has listed its jobs, each one may be unfinished.
-        var unknown = hasHeardHub ? [] : FileDemand.List(book, now, _ => true, limit);
+        var unknown = hasHeardHub ? [] : RequiredFiles.List(studyLog, now, _ => true, limit);
         _store.KeepOnly(admitted.Concat(unknown.Select(demand => demand.Job.Terms)));
         _store.WriteObstacles(
             _obstacles.Where(job => job.Value is not null).ToDictionary(job => $"{job.Key}", job => $"{job.Value}"));
@@ -123,21 +123,21 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
 
     // A job that was aborted can still release its newest model, and replays its sums for that.
     private bool IsUnfinished(JobEntry job) => _asked.Contains(job.Hash) || _asked.Contains(job.Signed.Job.Hash)
-        || job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, KeptFile.Result));
+        || job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, JobFileKind.Result));
 
     // A job that has begun has passed these checks. A busy machine must not make it fail now.
-    private Fault? Check(FileDemand demand)
+    private Fault? Check(RequiredFiles demand)
     {
         if (demand.IsAboveLimit)
             return AboveLimit;
         if (!demand.HasBegun && Networks.CheckEnvironment(demand.Job, undecided: InTransit) is { } unfit)
             return unfit;
-        if (FindLacking(demand.Job.Terms) is not null)
+        if (FindMissing(demand.Job.Terms) is not null)
             return InTransit;
         return demand.HasBegun ? null : Networks.CheckDescription(demand.Job);
     }
 
-    private AttachedFile? FindLacking(JobTerms job) => job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));
+    private AttachedFile? FindMissing(JobTerms job) => job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));
 
     // Each job fetches one file at a time.
     private void Fetch(List<JobTerms> jobs)
@@ -147,14 +147,14 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         _wanted = [.. jobs.SelectMany(job => job.Files.Select(file => _store.Locate(job.Study, file)))];
         foreach (var job in jobs)
         {
-            if (FindLacking(job) is { } file && !_downloads.ContainsKey(_store.Locate(job.Study, file)))
+            if (FindMissing(job) is { } file && !_downloads.ContainsKey(_store.Locate(job.Study, file)))
                 _downloads[_store.Locate(job.Study, file)] = Task.Run(() => DownloadAsync(job, file));
         }
     }
 
     private async Task DownloadAsync(JobTerms job, AttachedFile file)
     {
-        string? trouble = null;
+        string? problem = null;
         for (var pause = FirstPause; IsWanted(job, file); pause = pause < MaxPause ? pause * 1.2 : MaxPause)
         {
             try
@@ -169,10 +169,10 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
             }
             catch (Exception e) when (e is HubException or IOException or UnauthorizedAccessException)
             {
-                if (trouble != e.Message)
+                if (problem != e.Message)
                     log.Warning("The file {File} of job {Job} cannot be fetched now: {Reason}",
                         file.Name, job.FullName, e.Message);
-                trouble = e.Message;
+                problem = e.Message;
             }
             await Task.Delay(pause, _stop.Token);
         }

@@ -66,8 +66,8 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
         Timers.StartSingleTimer(nameof(Missed), new Missed(), _timeout);
         // Each majority has a node in the first half of the list.
         var nodes = _cluster.Settings.SeedNodes;
-        if (nodes.IndexOf(_cluster.SelfAddress) is > 0 and var place && 2 * place < nodes.Count)
-            Timers.StartSingleTimer(nameof(OwnTurn), new OwnTurn(), place * Turn);
+        if (nodes.IndexOf(_cluster.SelfAddress) is > 0 and var index && 2 * index < nodes.Count)
+            Timers.StartSingleTimer(nameof(OwnTurn), new OwnTurn(), index * Turn);
         _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
     }
 

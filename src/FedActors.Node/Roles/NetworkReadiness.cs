@@ -16,8 +16,8 @@ namespace FedActors.Node.Roles;
 
 /// <summary>Finds out whether a hospital can run the network or the script of a job. It executes nothing of the job,
 /// and never waits for a process. Not thread-safe.</summary>
-/// <param name="stop">Ends the checks of environments.</param>
-internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop)
+/// <param name="cancellationToken">Ends the checks of environments.</param>
+internal sealed class NetworkReadiness(HospitalNode node, CancellationToken cancellationToken)
 {
     private const int MaxRemembered = 1024;
 
@@ -27,9 +27,9 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
     // The operator may install a missing package while the node runs.
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
 
-    private readonly LimitedCache<Digest, ModelFacts?> _models = new(MaxRemembered);
-    private readonly LimitedCache<Digest, Fault?> _descriptions = new(MaxRemembered);
-    private readonly LimitedCache<Digest, NetworkOutline?> _outlines = new(MaxOutlines);
+    private readonly LruCache<Digest, ModelMetadata?> _models = new(MaxRemembered);
+    private readonly LruCache<Digest, Fault?> _descriptions = new(MaxRemembered);
+    private readonly LruCache<Digest, NetworkOutline?> _outlines = new(MaxOutlines);
     private readonly Dictionary<string, Trial> _trials = [];                    // by the name of the environment
 
     /// <summary>Hears that the check of an environment has ended.</summary>
@@ -48,7 +48,8 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
             return Refuse(EnvironmentRules.FindObstacle(environment));
         if (!_trials.TryGetValue(name, out var trial) || trial.IsDue)
         {
-            var check = Task.Run(async () => Refuse((await EnvironmentCheck.RunAsync(environment, stop)).Fault));
+            var check =
+                Task.Run(async () => Refuse((await EnvironmentCheck.RunAsync(environment, cancellationToken)).Fault));
             _ = check.ContinueWith(_ => OnChecked(), TaskScheduler.Default);
             trial = _trials[name] = new Trial(check, Earlier: trial?.Fault ?? undecided);
         }
@@ -67,9 +68,9 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
 
     // The fault leaves the hospital, and its place is a path there.
     private static Fault? Refuse(Fault? cause) =>
-        cause is null ? null : new Fault(JobFaults.CannotRunNetwork, PeerText.Safe(cause.What), "", cause.Fix);
+        cause is null ? null : new Fault(JobFaults.CannotRunNetwork, UntrustedText.Safe(cause.What), "", cause.Fix);
 
-    private Fault? CheckFile(string path, Digest hash, ModelFacts model)
+    private Fault? CheckFile(string path, Digest hash, ModelMetadata model)
     {
         try
         {
@@ -83,7 +84,7 @@ internal sealed class NetworkReadiness(HospitalNode node, CancellationToken stop
         }
     }
 
-    private ModelFacts? FindModel(CompiledJob job) => _models.GetOrAdd(job.Hash, () =>
+    private ModelMetadata? FindModel(CompiledJob job) => _models.GetOrAdd(job.Hash, () =>
     {
         try
         {

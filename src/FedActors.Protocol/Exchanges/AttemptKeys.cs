@@ -17,26 +17,26 @@ public sealed class AttemptKeys : IDisposable
     private readonly SecretKey _nonceKey;
 
     internal AttemptKeys(
-        HospitalId self, Offer offer, Seal seal, IEnumerable<KeyValuePair<HospitalId, SecretKey>> links,
+        HospitalId self, RoundOffer offer, SumCipher cipher, IEnumerable<KeyValuePair<HospitalId, SecretKey>> links,
         SecretKey nonceKey)
     {
         Self = self;
         Offer = offer;
-        Seal = seal;
+        Seal = cipher;
         _nonceKey = SecretKey.Copy(nonceKey.Span);
         foreach (var (other, link) in links)
         {
-            _seeds[other] = link.Derive(new CanonicalWriter("FA/seed/v1").Digest(seal.View));
+            _seeds[other] = link.Derive(new CanonicalWriter("FA/seed/v1").Digest(cipher.View));
             if (offer.IsGuarded)
-                _boxKeys[other] = link.Derive(new CanonicalWriter("FA/box/v1").Digest(seal.View));
+                _boxKeys[other] = link.Derive(new CanonicalWriter("FA/box/v1").Digest(cipher.View));
         }
     }
 
     internal HospitalId Self { get; }
 
-    internal Offer Offer { get; }
+    internal RoundOffer Offer { get; }
 
-    internal Seal Seal { get; }
+    internal SumCipher Seal { get; }
 
     /// <summary>Masks the vector for an attempt without dropout recovery. It needs no self mask.</summary>
     /// <param name="vector">The encoded update. It is masked in place, and the upload keeps it.</param>

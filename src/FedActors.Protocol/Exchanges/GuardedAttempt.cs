@@ -3,7 +3,7 @@
 //      if it survives. The escrow key removes its pairwise masks if it drops out. The others release shares of exactly
 //      one of the two.
 //  Source:   Bonawitz et al., CCS 2017. The escrow replaces their key agreement in each round.
-//  Proof:    BlindSums.md, "Guarded attempt"; Thresholds.md
+//  Proof:    SecureAggregation.md, "Guarded attempt"; Thresholds.md
 
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
@@ -90,7 +90,7 @@ public sealed class GuardedAttempt : IDisposable
     }
 
     /// <summary>Signs the survivors. An attempt signs only one such set.</summary>
-    public Consistency Answer(Survivors survivors, SiteKey key)
+    public Consistency Answer(Survivors survivors, SigningKey key)
     {
         if (_inbox is null)
             throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub names survivors before this upload.");

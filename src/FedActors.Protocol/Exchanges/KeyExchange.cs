@@ -2,7 +2,7 @@
 //      Every pair of hospitals agrees on a link. Every hospital learns all job keys that any member has, and a new one.
 //      The older keys end at the round that their holders have reached.
 //  Cost:     for each other member one ECDH, one encapsulation, one decapsulation, one signature and two verifications.
-//  Proof:    BlindSums.md, "Key generation"
+//  Proof:    SecureAggregation.md, "Key generation"
 
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
@@ -13,73 +13,75 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>One hospital's part of the <see cref="KeyProtocol"/>. An object serves one <see cref="Hello"/>, and at
-/// most one list of members. Not thread-safe.</summary>
+/// <summary>One hospital's part of the <see cref="KeyProtocol"/>. An object serves one <see cref="Announcement"/>, and
+/// at most one list of members. Not thread-safe.</summary>
 public sealed class KeyExchange : IDisposable
 {
     private readonly HybridKey _key;
     private readonly Dictionary<HospitalId, Pair> _pairs = [];
-    private ImmutableArray<Hello> _hellos = [];
+    private ImmutableArray<KeyAnnouncement> _announcements = [];
     private ImmutableArray<HospitalId> _members = [];
     private SecretKey? _newKey;
 
-    /// <inheritdoc cref="SecureSum.Hello" path="/param"/>
+    /// <inheritdoc cref="SecureSum.KeyAnnouncement" path="/param"/>
     public KeyExchange(Signer self, Digest job, int lastRound, bool reviews, SignedLedgerHead? ledger)
     {
         _key = HybridKey.Draw(self.Random);
-        Hello = new Hello(job, self.Hospital, _key.Public, lastRound, reviews, ledger).SignedBy(self.Key);
+        Announcement = new KeyAnnouncement(job, self.Hospital, _key.Public, lastRound, reviews, ledger)
+            .SignedBy(self.Key);
     }
 
     /// <summary>This hospital's signed public keys.</summary>
-    public Hello Hello { get; }
+    public KeyAnnouncement Announcement { get; }
 
-    /// <summary>Gives the <see cref="KeyParcel.Heads"/> for one receiver, among all members.</summary>
+    /// <summary>Gives the <see cref="KeyEnvelope.Heads"/> for one receiver, among all members.</summary>
     public Func<HospitalId, ImmutableArray<HospitalId>, ImmutableArray<RecordHead>> Testify { get; set; } =
         (_, _) => [];
 
     /// <summary>The answer to the members; null before <see cref="Answer"/>.</summary>
     public KeyProtocol.Keys? Sent { get; private set; }
 
-    /// <summary>Checks the members, and packs a parcel for each. The same members get the same answer again.</summary>
+    /// <summary>Checks the members, and packs an envelope for each. The same members get the same answer
+    /// again.</summary>
     /// <param name="allowed">The hospitals of the job's study, sorted.</param>
     /// <exception cref="FaultException">The list is refused. Dispose this object then.</exception>
     public KeyProtocol.Keys Answer(
         KeyProtocol.Members members, ImmutableArray<HospitalId> allowed, JobKeys known, Signer self)
     {
-        var generation = Hello.NameGeneration(members.Hellos);
+        var generation = KeyAnnouncement.NameGeneration(members.Announcements);
         if (Sent?.Generation == generation)
             return Sent;
         if (Sent is not null)
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of members.");
-        Check(members.Hellos, allowed, self.Roster);
-        _hellos = members.Hellos;
-        _members = [.. _hellos.Select(hello => hello.Hospital)];
-        if (_hellos[0].Hospital == self.Hospital)
+        Check(members.Announcements, allowed, self.Roster);
+        _announcements = members.Announcements;
+        _members = [.. _announcements.Select(announcement => announcement.Hospital)];
+        if (_announcements[0].Hospital == self.Hospital)
             _newKey = SecretKey.Draw(self.Random);
         var keyId = _newKey?.Identify() ?? default;
         using var keys = known.Export(_newKey);
-        ImmutableArray<KeyParcel> parcels = [.. Others.Select(other => Pack(other, generation, keyId, keys, self))];
-        return Sent = new KeyProtocol.Keys(members.Id, self.Hospital, generation, keyId, parcels);
+        ImmutableArray<KeyEnvelope> envelopes = [.. Others.Select(other => Pack(other, generation, keyId, keys, self))];
+        return Sent = new KeyProtocol.Keys(members.Id, self.Hospital, generation, keyId, envelopes);
     }
 
-    /// <summary>Opens the parcels of all other members. Dispose this object afterwards.</summary>
-    /// <param name="known">Gets all keys from the parcels, and the last rounds of all but the new one. Store them
+    /// <summary>Opens the envelopes of all other members. Dispose this object afterwards.</summary>
+    /// <param name="known">Gets all keys from the envelopes, and the last rounds of all but the new one. Store them
     /// before the key generation's first upload.</param>
-    /// <exception cref="FaultException">A parcel is missing or wrong.</exception>
-    public KeyGeneration Complete(ImmutableArray<KeyParcel> parcels, JobKeys known, Signer self)
+    /// <exception cref="FaultException">An envelope is missing or wrong.</exception>
+    public KeyGeneration Complete(ImmutableArray<KeyEnvelope> envelopes, JobKeys known, Signer self)
     {
         var generation = Sent!.Generation;
-        if (!parcels.Select(parcel => parcel.From).SequenceEqual(Others.Select(other => other.Hospital)))
+        if (!envelopes.Select(envelope => envelope.From).SequenceEqual(Others.Select(other => other.Hospital)))
             throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The keys of a member are missing.");
-        foreach (var parcel in parcels)
-            Unpack(parcel, generation, self);
-        var keyId = _newKey is null ? CheckNewKey(parcels[0], known) : Sent.KeyId;
+        foreach (var keyEnvelope in envelopes)
+            Unpack(keyEnvelope, generation, self);
+        var keyId = _newKey is null ? CheckNewKey(envelopes[0], known) : Sent.KeyId;
         using var older = CollectOlderKeys(known);
         known.Import(older.Span);
-        known.Add(_newKey is null ? _pairs[parcels[0].From].Keys![^SecretKey.Size..] : _newKey.Span);
+        known.Add(_newKey is null ? _pairs[envelopes[0].From].Keys![^SecretKey.Size..] : _newKey.Span);
         var links = _pairs.ToDictionary(
             pair => pair.Key, pair => pair.Value.DeriveLink(generation, self.Hospital < pair.Key));
-        return new KeyGeneration(generation, keyId, _hellos, links, self);
+        return new KeyGeneration(generation, keyId, _announcements, links, self);
     }
 
     /// <summary>Erases the secrets.</summary>
@@ -94,22 +96,24 @@ public sealed class KeyExchange : IDisposable
     /// <summary>A name without any secret.</summary>
     public override string ToString() => "key exchange";
 
-    private IEnumerable<Hello> Others => _hellos.Where(hello => hello.Hospital != Hello.Hospital);
+    private IEnumerable<KeyAnnouncement> Others =>
+        _announcements.Where(announcement => announcement.Hospital != Announcement.Hospital);
 
-    private void Check(ImmutableArray<Hello> hellos, ImmutableArray<HospitalId> allowed, Roster roster)
+    private void Check(ImmutableArray<KeyAnnouncement> announcements, ImmutableArray<HospitalId> allowed, Roster roster)
     {
-        ImmutableArray<HospitalId> names = [.. hellos.Select(hello => hello.Hospital)];
-        if (names.Length > Thresholds.MostHospitals || !HospitalSet.IsSortedSubset(names, allowed))
+        ImmutableArray<HospitalId> names = [.. announcements.Select(announcement => announcement.Hospital)];
+        if (names.Length > Thresholds.MaxHospitals || !HospitalSet.IsSortedSubset(names, allowed))
             throw SumFaults.Refuse(
                 SumFaults.SecaggNotInvited, "The members are not hospitals of the study, or one is named twice.");
-        if (!hellos.Contains(Hello))
+        if (!announcements.Contains(Announcement))
             throw SumFaults.Refuse(SumFaults.SecaggOwnKeyAltered, "The members lack this hospital's newest key.");
-        if (hellos.FirstOrDefault(hello => hello.Job != Hello.Job || !hello.IsGenuine(roster)) is { } forged)
+        if (announcements.FirstOrDefault(keyAnnouncement =>
+            keyAnnouncement.Job != Announcement.Job || !keyAnnouncement.HasValidSignature(roster)) is { } forged)
             throw SumFaults.Refuse(
                 SumFaults.SecaggBadSignature, $"{forged.Hospital} has not signed its key for this job.");
     }
 
-    private KeyParcel Pack(Hello other, Digest generation, Digest keyId, SecretBuffer keys, Signer self)
+    private KeyEnvelope Pack(KeyAnnouncement other, Digest generation, Digest keyId, SecretBuffer keys, Signer self)
     {
         try
         {
@@ -119,7 +123,7 @@ public sealed class KeyExchange : IDisposable
             using var boxKey = pair.DeriveBoxKey(generation, pair.Sent, self.Hospital, other.Hospital);
             var box = Cipher.Encrypt(boxKey, keys.Span, self.Random);
             var heads = Testify(other.Hospital, _members);
-            return new KeyParcel(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId) { Heads = heads }
+            return new KeyEnvelope(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId) { Heads = heads }
                 .SignedBy(self.Key, generation);
         }
         catch (ArgumentException)
@@ -128,18 +132,18 @@ public sealed class KeyExchange : IDisposable
         }
     }
 
-    private void Unpack(KeyParcel parcel, Digest generation, Signer self)
+    private void Unpack(KeyEnvelope envelope, Digest generation, Signer self)
     {
-        if (parcel.To != self.Hospital || !parcel.IsGenuine(self.Roster, generation))
+        if (envelope.To != self.Hospital || !envelope.HasValidSignature(self.Roster, generation))
             throw SumFaults.Refuse(
-                SumFaults.SecaggBadSignature, $"{parcel.From} has not signed its keys for this key generation.");
-        if (parcel.Ciphertext.Length != MlKem.CiphertextSize)
-            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The ciphertext of {parcel.From} has a wrong length.");
-        var pair = _pairs[parcel.From];
-        pair.Received = _key.Decapsulate(parcel.Ciphertext);
-        using var boxKey = pair.DeriveBoxKey(generation, pair.Received, parcel.From, self.Hospital);
-        pair.Keys = Cipher.Decrypt(boxKey, parcel.Box)
-            ?? throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The job keys of {parcel.From} cannot be opened.");
+                SumFaults.SecaggBadSignature, $"{envelope.From} has not signed its keys for this key generation.");
+        if (envelope.Ciphertext.Length != MlKem.CiphertextSize)
+            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The ciphertext of {envelope.From} has a wrong length.");
+        var pair = _pairs[envelope.From];
+        pair.Received = _key.Decapsulate(envelope.Ciphertext);
+        using var boxKey = pair.DeriveBoxKey(generation, pair.Received, envelope.From, self.Hospital);
+        pair.Keys = Cipher.Decrypt(boxKey, envelope.Box)
+            ?? throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The job keys of {envelope.From} cannot be opened.");
     }
 
     // Each key ends at the highest round that a member with this key has reached. A member without the key must not
@@ -148,19 +152,20 @@ public sealed class KeyExchange : IDisposable
     {
         using var own = known.Export();
         using var all = new JobKeys();
-        foreach (var hello in _hellos.OrderByDescending(hello => hello.LastRound))
-            all.Import(hello.Hospital == Hello.Hospital ? own.Span : ReadOlderKeys(hello.Hospital), hello.LastRound);
+        foreach (var announcement in _announcements.OrderByDescending(keyAnnouncement => keyAnnouncement.LastRound))
+            all.Import(announcement.Hospital == Announcement.Hospital
+                ? own.Span : ReadOlderKeys(announcement.Hospital), announcement.LastRound);
         return all.Export();
     }
 
     private Span<byte> ReadOlderKeys(HospitalId member)
     {
         var keys = _pairs[member].Keys!;
-        return member == _hellos[0].Hospital ? keys[..^SecretKey.Size] : keys.Span;
+        return member == _announcements[0].Hospital ? keys[..^SecretKey.Size] : keys.Span;
     }
 
     // An older key would be known to former members.
-    private Digest CheckNewKey(KeyParcel first, JobKeys known)
+    private Digest CheckNewKey(KeyEnvelope first, JobKeys known)
     {
         var keys = _pairs[first.From].Keys!;
         using var last = keys.Length < SecretKey.Size ? null : SecretKey.Copy(keys[^SecretKey.Size..]);

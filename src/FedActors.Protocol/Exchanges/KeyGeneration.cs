@@ -2,7 +2,7 @@
 //      Each pair of members has a hash chain. The link of a serial gives the pair's seed for one attempt, and is then
 //      wiped. So no mask covers two vectors, and no write to a disk is needed to ensure that.
 //  Secrets:  only in memory. A restarted hospital needs a new key generation.
-//  Proof:    BlindSums.md, "Single vectors"
+//  Proof:    SecureAggregation.md, "Single vectors"
 
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
@@ -16,7 +16,7 @@ namespace FedActors.Protocol.Exchanges;
 public sealed class KeyGeneration : IDisposable
 {
     /// <summary>An offer may skip this many serials. Each costs a hash for each member.</summary>
-    public const int MostSkipped = 1 << 16;
+    public const int MaxSkipped = 1 << 16;
 
     private readonly HospitalId _self;
     private readonly Dictionary<HospitalId, SecretKey> _links;
@@ -24,26 +24,28 @@ public sealed class KeyGeneration : IDisposable
     private readonly Digest _memberKeys;
 
     internal KeyGeneration(
-        Digest id, Digest keyId, ImmutableArray<Hello> hellos, Dictionary<HospitalId, SecretKey> links, Signer self)
+        Digest id, Digest keyId, ImmutableArray<KeyAnnouncement> announcements, Dictionary<HospitalId, SecretKey> links,
+        Signer self)
     {
         Id = id;
         KeyId = keyId;
-        Hellos = hellos;
-        Members = [.. hellos.Select(hello => hello.Hospital)];
+        Announcements = announcements;
+        Members = [.. announcements.Select(announcement => announcement.Hospital)];
         _self = self.Hospital;
         _links = links;
         _nonceKey = SecretKey.Draw(self.Random);
         _memberKeys = self.Roster.HashKeys(Members);
     }
 
-    /// <summary>The hash of all hellos. Hospitals that saw different hellos get different names.</summary>
+    /// <summary>The hash of all key announcements. Hospitals that saw different key announcements get different
+    /// names.</summary>
     public Digest Id { get; }
 
     /// <summary>The id of the job key that this key generation has added.</summary>
     public Digest KeyId { get; }
 
     /// <summary>Sorted by hospital.</summary>
-    public ImmutableArray<Hello> Hellos { get; }
+    public ImmutableArray<KeyAnnouncement> Announcements { get; }
 
     /// <summary>Sorted.</summary>
     public ImmutableArray<HospitalId> Members { get; }
@@ -56,11 +58,11 @@ public sealed class KeyGeneration : IDisposable
 
     /// <summary>Checks that this key generation has unused links for an offer.</summary>
     /// <exception cref="FaultException">It has none.</exception>
-    public void Check(Offer offer)
+    public void Check(RoundOffer offer)
     {
         if (offer.Generation != Id || offer.KeyId != KeyId)
             throw SumFaults.Refuse(SumFaults.SecaggSecretsLost, "The offer belongs to another key generation.");
-        if (offer.Serial <= LastSerial || offer.Serial - LastSerial > MostSkipped)
+        if (offer.Serial <= LastSerial || offer.Serial - LastSerial > MaxSkipped)
             throw SumFaults.Refuse(SumFaults.SecaggStaleRound, "The offer's serial is used, or too far ahead.");
         if (!HospitalSet.IsSortedSubset(offer.Invited, Members) || !HospitalSet.Holds(offer.Invited, _self))
             throw SumFaults.Refuse(
@@ -68,15 +70,15 @@ public sealed class KeyGeneration : IDisposable
     }
 
     /// <summary>Derives the keys of an attempt, and wipes its links and all before them.</summary>
-    /// <param name="seal">For this hospital's own view of the offer.</param>
+    /// <param name="cipher">For this hospital's own view of the offer.</param>
     /// <inheritdoc cref="Check" path="/exception"/>
-    public AttemptKeys Use(Offer offer, Seal seal)
+    public AttemptKeys Use(RoundOffer offer, SumCipher cipher)
     {
         Check(offer);
         while (LastSerial < offer.Serial - 1)
             Advance();
         var links = _links.Where(link => HospitalSet.Holds(offer.Invited, link.Key));
-        var keys = new AttemptKeys(_self, offer, seal, links, _nonceKey);
+        var keys = new AttemptKeys(_self, offer, cipher, links, _nonceKey);
         Advance();
         return keys;
     }

@@ -30,8 +30,8 @@ public sealed class VectorSum(int wordBits, int bytes)
         _count++;
     }
 
-    /// <inheritdoc cref="Unmasking.Apply" path="/exception"/>
-    public void Remove(Unmasking masks) => _tag = masks.Apply(_tag, Words, wordBits);
+    /// <inheritdoc cref="UnmaskingKeys.Apply" path="/exception"/>
+    public void Remove(UnmaskingKeys masks) => _tag = masks.Apply(_tag, Words, wordBits);
 
     /// <summary>The sum. It shares this object's memory, so change nothing afterwards.</summary>
     /// <inheritdoc cref="RunningSum.Finish" path="/exception"/>
@@ -44,7 +44,7 @@ public sealed class VectorSum(int wordBits, int bytes)
 
     private byte[] CreateZeros()
     {
-        LargeGarbage.Collect(bytes);
+        LargeObjectCollector.Collect(bytes);
         return new byte[bytes];
     }
 }

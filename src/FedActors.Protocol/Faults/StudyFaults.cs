@@ -19,8 +19,8 @@ public static class StudyFaults
     /// <remedy>Propose a new study.</remedy>
     public static readonly FaultNumber StudyEnded = new(8108, ExitCode.Refused);
 
-    /// <summary>A job of this name has begun with other settings, another start or other patients. Two answers under one
-    /// approval could reveal their difference. Or the hub has closed the job, and offers a round without a new
+    /// <summary>A job of this name has begun with other settings, another start or other patients. Two answers under
+    /// one approval could reveal their difference. Or the hub has closed the job, and offers a round without a new
     /// submission.</summary>
     /// <remedy>After a renewal, run a planned job again with the same command. Submit a closed job again. Give any
     /// other job another name.</remedy>

@@ -12,7 +12,7 @@ public static class UnexpectedError
     public static (FaultNumber Number, string Reason) Describe(Exception cause) =>
         cause.GetBaseException() is var first && first is IOException or UnauthorizedAccessException
             ? (FileFaults.JournalFailed, $"A file could not be written: {first.Message}")
-            : (OwnFaults.Unexpected, $"An unexpected error occurred: {Locate(cause)}.");
+            : (InternalFaults.Unexpected, $"An unexpected error occurred: {Locate(cause)}.");
 
     /// <summary>The exception's type and the FedActors method where it was thrown.</summary>
     public static string Locate(Exception cause)

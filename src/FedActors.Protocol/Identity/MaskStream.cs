@@ -48,7 +48,7 @@ public static class MaskStream
     {
         CheckWords(vector.Span, wordBits);
         using var schedules = Expand(keys, subtract.Length);
-        Tiles.Run(vector.Length, (start, length) =>
+        ParallelChunks.Run(vector.Length, (start, length) =>
         {
             var ofTag = ApplyFrom(start, vector.Span.Slice(start, length), wordBits, schedules, subtract.Span);
             if (start == 0)

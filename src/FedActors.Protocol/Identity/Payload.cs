@@ -13,11 +13,11 @@ namespace FedActors.Protocol.Identity;
 public abstract record Payload(long Length, ByteString Bytes, Digest? File)
 {
     /// <summary>More bytes than this are large. Akka drops frames over 128,000 bytes.</summary>
-    public const int MostSmall = 1 << 16;
+    public const int MaxSmall = 1 << 16;
 
     public static Payload Empty { get; } = Of(default);
 
-    public bool IsLarge => Length > MostSmall;
+    public bool IsLarge => Length > MaxSmall;
 
     /// <summary>Whether <see cref="Bytes"/> holds the whole payload.</summary>
     public bool IsInMemory => Bytes.Length == Length;
@@ -43,7 +43,8 @@ public abstract record Payload(long Length, ByteString Bytes, Digest? File)
 
     /// <summary>At a hospital: an upload whose buffer a later round reuses.</summary>
     /// <param name="Loan">The transport must read the bytes through this loan.</param>
-    public sealed record Lent(long Length, ByteString Bytes, Digest? File, Loan Loan) : Payload(Length, Bytes, File);
+    public sealed record Lent(long Length, ByteString Bytes, Digest? File, BufferLease Loan)
+        : Payload(Length, Bytes, File);
 
     /// <summary>At a hospital: a downloaded file. Its only receiver may take the array without a copy, once.</summary>
     public sealed record Downloaded : Payload

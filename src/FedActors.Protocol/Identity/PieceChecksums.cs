@@ -25,7 +25,7 @@ public static class PieceChecksums
     {
         var all = new byte[Measure(file.Length)];
         SHA256.HashData(file.Span[..Math.Min(PieceBytes, file.Length)], all);
-        Tiles.Run(file.Length, (start, length) =>
+        ParallelChunks.Run(file.Length, (start, length) =>
         {
             using var gmac = new AesGcm(all.AsSpan(0, KeyBytes), ChecksumBytes);
             for (var at = start; at < start + length; at += PieceBytes)

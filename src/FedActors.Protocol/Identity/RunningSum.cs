@@ -42,7 +42,7 @@ public sealed class RunningSum(int wordBits, int length, byte[]? spare = null)
         {
             if (_stage != Stage.Adding || offset != _added.GetValueOrDefault(hospital))
                 return false;
-            _words ??= LargeGarbage.Allocate(length);
+            _words ??= LargeObjectCollector.Allocate(length);
             var target = _words.AsSpan(offset, piece.Length);
             var filled = Math.Min(piece.Length, _filled - offset);
             MaskStream.Add(target[..filled], piece[..filled], wordBits);

@@ -21,8 +21,8 @@ public static class Cipher
 
     private const int NonceSize = 12;
     private const int TagSize = 16;
-    private const int LeastPadded = 1 << 10;
-    private const int MostPadded = 1 << 20;
+    private const int MinPadded = 1 << 10;
+    private const int MaxPadded = 1 << 20;
 
     public static ByteString Encrypt(SecretKey key, ReadOnlySpan<byte> message, IRandomSource random)
     {
@@ -32,11 +32,11 @@ public static class Cipher
     }
 
     /// <summary>Encrypts a message whose length is a secret too.</summary>
-    /// <param name="leastLength">The message is padded at least to this length.</param>
+    /// <param name="minLength">The message is padded at least to this length.</param>
     public static ByteString EncryptPadded(
-        SecretKey key, ReadOnlySpan<byte> message, IRandomSource random, int leastLength = 0)
+        SecretKey key, ReadOnlySpan<byte> message, IRandomSource random, int minLength = 0)
     {
-        var bytes = new byte[MeasurePadded(Math.Max(message.Length, leastLength))];
+        var bytes = new byte[MeasurePadded(Math.Max(message.Length, minLength))];
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(NonceSize), message.Length);
         message.CopyTo(bytes.AsSpan(NonceSize + sizeof(int)));
         return EncryptInPlace(key, bytes, random);
@@ -45,8 +45,8 @@ public static class Cipher
     /// <summary>The bytes that <see cref="EncryptPadded"/> makes of a message with this length.</summary>
     public static int MeasurePadded(int length)
     {
-        var padded = Math.Max(LeastPadded, sizeof(int) + length);
-        if (padded < MostPadded)
+        var padded = Math.Max(MinPadded, sizeof(int) + length);
+        if (padded < MaxPadded)
             padded = (int)BitOperations.RoundUpToPowerOf2((uint)padded);
         return padded + Overhead;
     }

@@ -6,7 +6,7 @@ namespace FedActors.Protocol.Keys;
 /// A person whom the federation's office has admitted. The private keys stay on the person's machine.
 /// </summary>
 /// <param name="Name">A plain name. No other member has it.</param>
-public sealed record Person(string Name, Role Role, SitePublicKey Key)
+public sealed record Person(string Name, Role Role, SigningPublicKey Key)
 {
     /// <summary>As the office has recorded it; may be empty.</summary>
     public string FullName { get; init; } = "";
@@ -15,5 +15,5 @@ public sealed record Person(string Name, Role Role, SitePublicKey Key)
     public string Institution { get; init; } = "";
 
     /// <summary>Hospitals encrypt results to this key. Only a researcher has one.</summary>
-    public ReaderKey? Reader { get; init; }
+    public RecipientKey? Reader { get; init; }
 }

@@ -9,10 +9,10 @@ namespace FedActors.Protocol.Keys;
 /// </summary>
 public sealed class Roster
 {
-    private readonly ImmutableSortedDictionary<HospitalId, SitePublicKey> _keys;
+    private readonly ImmutableSortedDictionary<HospitalId, SigningPublicKey> _keys;
 
     /// <exception cref="ArgumentException">Two parties have the same key. Each key has one vote.</exception>
-    public Roster(SitePublicKey coordinator, IEnumerable<KeyValuePair<HospitalId, SitePublicKey>> hospitals)
+    public Roster(SigningPublicKey coordinator, IEnumerable<KeyValuePair<HospitalId, SigningPublicKey>> hospitals)
     {
         Coordinator = coordinator;
         _keys = ImmutableSortedDictionary.CreateRange(hospitals);
@@ -22,7 +22,7 @@ public sealed class Roster
         Hospitals = [.. _keys.Keys];
     }
 
-    public SitePublicKey Coordinator { get; }
+    public SigningPublicKey Coordinator { get; }
 
     /// <summary>Sorted by id.</summary>
     public ImmutableArray<HospitalId> Hospitals { get; }
@@ -41,13 +41,13 @@ public sealed class Roster
     public Person? FindPerson(string name) => People.FirstOrDefault(person => person.Name == name);
 
     /// <summary>Null if no researcher of this name is a member now.</summary>
-    public SitePublicKey? FindResearcherKey(string name) =>
+    public SigningPublicKey? FindResearcherKey(string name) =>
         FindPerson(name) is { Role: Role.Researcher } researcher ? researcher.Key : null;
 
     public bool Contains(HospitalId hospital) => _keys.ContainsKey(hospital);
 
     /// <summary>The hospital's key, or null if the hospital is not in the roster.</summary>
-    public SitePublicKey? KeyOf(HospitalId hospital) => _keys.GetValueOrDefault(hospital);
+    public SigningPublicKey? KeyOf(HospitalId hospital) => _keys.GetValueOrDefault(hospital);
 
     /// <summary>
     /// The hash of the coordinator's key and of these hospitals' keys. Other members do not change it, so they can join

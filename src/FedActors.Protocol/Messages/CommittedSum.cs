@@ -12,7 +12,7 @@ public sealed record CommittedSum(RoundId Id, ImmutableArray<HospitalId> Include
     /// <inheritdoc cref="RoundProtocol.Upload.Iteration"/>
     public int Iteration { get; init; }
 
-    /// <inheritdoc cref="Offer.IsGuarded"/>
+    /// <inheritdoc cref="RoundOffer.IsGuarded"/>
     public bool IsGuarded { get; init; }
 
     /// <summary>The bytes of the words that the hospitals have uploaded.</summary>

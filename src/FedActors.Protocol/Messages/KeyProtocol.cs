@@ -6,10 +6,11 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Protocol.Messages;
 
 /// <summary>
-/// Coordinator ↔ HospitalAgent. The hospitals of a job agree on keys, which serve many rounds. See BlindSums.md.
+/// Coordinator ↔ HospitalAgent. The hospitals of a job agree on keys, which serve many rounds. See
+/// SecureAggregation.md.
 /// <code>
 ///   coordinator                          hospital
-///      │ ── HelloWanted ─────────────────▶ │
+///      │ ── AnnouncementRequested ─────────────────▶ │
 ///      │ ◀───────────────────────── Hello ─ │   or Declined
 ///      │ ── Members ─────────────────────▶ │
 ///      │ ◀────────────────────────── Keys ─ │   or Declined
@@ -22,9 +23,10 @@ public static class KeyProtocol
     /// <param name="Ticket">A repeated question has the same ticket, and gets the same answer.</param>
     /// <param name="Job">As <see cref="SignedJob.Hash"/>.</param>
     /// <param name="NominalPatients">As <see cref="JobStart.NominalPatients"/>.</param>
-    /// <param name="Ledgers">For a job with noise: the newest heads of this hospital's ledgers that the hub knows.
+    /// <param name="Ledgers">For a job with differential privacy: the newest heads of this hospital's ledgers that the
+    /// hub knows.
     /// The hospital's own ledger must contain them.</param>
-    public sealed record HelloWanted(
+    public sealed record AnnouncementRequested(
         RoundId Id, long Ticket, Digest Job, long NominalPatients, ImmutableArray<SignedLedgerHead> Ledgers)
         : IRoundMessage
     {
@@ -33,23 +35,23 @@ public static class KeyProtocol
     }
 
     /// <summary>Hospital → coordinator.</summary>
-    public sealed record HelloSent(RoundId Id, long Ticket, Hello Hello) : IRoundAnswer
+    public sealed record AnnouncementSent(RoundId Id, long Ticket, KeyAnnouncement Announcement) : IRoundAnswer
     {
-        public HospitalId Hospital => Hello.Hospital;
+        public HospitalId Hospital => Announcement.Hospital;
     }
 
     /// <summary>Coordinator → hospital.</summary>
-    /// <param name="Hellos">Sorted by hospital.</param>
-    public sealed record Members(RoundId Id, ImmutableArray<Hello> Hellos) : IRoundMessage;
+    /// <param name="Announcements">Sorted by hospital.</param>
+    public sealed record Members(RoundId Id, ImmutableArray<KeyAnnouncement> Announcements) : IRoundMessage;
 
     /// <summary>Hospital → coordinator.</summary>
-    /// <param name="Parcels">One for each other member, sorted.</param>
+    /// <param name="Envelopes">One for each other member, sorted.</param>
     /// <param name="KeyId">From the first member: the id of the key generation's job key. Else default.</param>
     public sealed record Keys(
         RoundId Id, HospitalId Hospital, Digest Generation, Digest KeyId,
-            ImmutableArray<KeyParcel> Parcels) : IRoundAnswer;
+            ImmutableArray<KeyEnvelope> Envelopes) : IRoundAnswer;
 
     /// <summary>Coordinator → hospital.</summary>
-    /// <param name="Parcels">What each other member has sent to this hospital, sorted.</param>
-    public sealed record AllKeys(RoundId Id, Digest Generation, ImmutableArray<KeyParcel> Parcels) : IRoundMessage;
+    /// <param name="Envelopes">What each other member has sent to this hospital, sorted.</param>
+    public sealed record AllKeys(RoundId Id, Digest Generation, ImmutableArray<KeyEnvelope> Envelopes) : IRoundMessage;
 }

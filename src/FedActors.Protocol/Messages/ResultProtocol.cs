@@ -10,11 +10,11 @@ namespace FedActors.Protocol.Messages;
 /// Coordinator ↔ HospitalAgent, after the last round. The hub relays a result that it cannot read.
 /// <code>
 ///   coordinator                          hospitals
-///      │ ── ResultWanted ────────────────▶ │   to one hospital
+///      │ ── ResultRequested ────────────────▶ │   to one hospital
 ///      │ ◀──────────────── ResultProposed ─ │   under a new key R
 ///      │ ── ResultOffered ───────────────▶ │   to all: compute the result, compare, record, sign
 ///      │ ◀──────────────── ResultAnswered ─ │
-///      │ ── ReleaseWanted ───────────────▶ │   to all that agree; later again, for a person's new key
+///      │ ── ReleaseRequested ───────────────▶ │   to all that agree; later again, for a person's new key
 ///      │ ◀────────────────────── Released ─ │   R for each researcher
 ///      │ ── JobClosed ───────────────────▶ │   after the hub has journaled all this
 /// </code>
@@ -24,7 +24,7 @@ public static class ResultProtocol
 {
     /// <summary>Coordinator → hospital. Give the result after all rounds before <paramref name="Id"/>. If the job needs
     /// further rounds, this is its newest model.</summary>
-    public sealed record ResultWanted(RoundId Id, Digest Generation) : IRoundMessage;
+    public sealed record ResultRequested(RoundId Id, Digest Generation) : IRoundMessage;
 
     /// <summary>Hospital → coordinator.</summary>
     public sealed record ResultProposed(RoundId Id, HospitalId Hospital, SealedResult Result)
@@ -52,7 +52,7 @@ public static class ResultProtocol
     /// <summary>Hub → hospital. Encrypt R to the researchers whose keys your officer has approved.</summary>
     /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
     /// <param name="WithModel">Whether this hospital shall send the weights too.</param>
-    public sealed record ReleaseWanted(
+    public sealed record ReleaseRequested(
         RoundId Id, Digest Result, ImmutableArray<SealedVerdict> Verdicts, bool WithModel)
         : IRoundMessage;
 
@@ -60,7 +60,7 @@ public static class ResultProtocol
     /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
     /// <param name="Model">The weights under R; empty if they were not wanted, or if the job has none.</param>
     public sealed record Released(
-        RoundId Id, HospitalId Hospital, Digest Result, ImmutableArray<ReaderBox> Boxes, Payload Model)
+        RoundId Id, HospitalId Hospital, Digest Result, ImmutableArray<WrappedKey> Boxes, Payload Model)
         : IRoundAnswer, ICarriesPayload
     {
         public Payload GetPayload() => Model;

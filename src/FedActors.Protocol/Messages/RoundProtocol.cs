@@ -8,7 +8,7 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Protocol.Messages;
 
 /// <summary>
-/// RoundSupervisor ↔ HospitalAgent, one attempt. BlindSums.md has the rules. A direct attempt:
+/// RoundSupervisor ↔ HospitalAgent, one attempt. SecureAggregation.md has the rules. A direct attempt:
 /// <code>
 ///   supervisor                           hospital
 ///      │ ── Offered, with the last sum ──▶ │   opens and folds the sum, derives the step, answers, masks
@@ -28,26 +28,26 @@ namespace FedActors.Protocol.Messages;
 /// A hospital may answer any question with <see cref="Declined"/>. If it lacks something, it asks first:
 /// <code>
 ///   coordinator                          hospital
-///      │ ◀──── SumsWanted or StartWanted ─ │   through the supervisor
+///      │ ◀──── SumsRequested or StartRequested ─ │   through the supervisor
 ///      │ ── Sums or StartSent ───────────▶ │
 /// </code>
 /// Hospitals reply to the sender of each request. So a restarted hub only has to ask again.
 /// </summary>
 public static class RoundProtocol
 {
-    /// <summary>A round waits this long for a hospital that is <see cref="Queued"/>. A false claim cannot stop a job for
-    /// longer.</summary>
-    public static readonly TimeSpan LongestQueue = TimeSpan.FromDays(1);
+    /// <summary>A round waits this long for a hospital that is <see cref="Queued"/>. A false claim cannot stop a job
+    /// for longer.</summary>
+    public static readonly TimeSpan MaxQueueTime = TimeSpan.FromDays(1);
 
     /// <summary>Supervisor → hospital. Answer the job's next step, or decline.</summary>
-    public sealed record Offered(Offer Offer, OfferStage Stage) : IRoundMessage
+    public sealed record Offered(RoundOffer Offer, OfferStage Stage) : IRoundMessage
     {
         public RoundId Id => Offer.Id;
 
         /// <summary>The sum of the round before, unless it is large.</summary>
         public SealedSum? Previous { get; init; }
 
-        /// <summary>The newest round that a <see cref="Letter"/> at the hub describes.</summary>
+        /// <summary>The newest round that a <see cref="EncryptedProgress"/> at the hub describes.</summary>
         public int Reported { get; init; }
     }
 
@@ -68,15 +68,16 @@ public static class RoundProtocol
         public FaultNumber? Number { get; init; }
 
         /// <summary>With <see cref="DropReason.Rejected"/>: the round of the sum. With
-        /// <see cref="DropReason.OtherDraw"/>: the right <see cref="Offer.Draw"/>.</summary>
+        /// <see cref="DropReason.OtherDraw"/>: the right <see cref="RoundOffer.Draw"/>.</summary>
         public int Subject { get; init; }
 
-        /// <summary>A head that another hospital has signed, and that its <see cref="Hello"/> contradicts.</summary>
+        /// <summary>A head that another hospital has signed, and that its <see cref="KeyAnnouncement"/>
+        /// contradicts.</summary>
         public SignedLedgerHead? Ledger { get; init; }
     }
 
     /// <summary>Hospital → supervisor. The hospital's weight delta, or its counts: sealed and masked.</summary>
-    /// <param name="View">As <see cref="Seal.View"/>. Only uploads with the same view can be added.</param>
+    /// <param name="View">As <see cref="SumCipher.View"/>. Only uploads with the same view can be added.</param>
     public sealed record Upload(RoundId Id, Digest View, Contribution Contribution, SealedVector Vector)
         : IRoundAnswer, ICarriesPayload
     {
@@ -143,7 +144,7 @@ public static class RoundProtocol
         : IRoundAnswer;
 
     /// <summary>Hospital → coordinator. The hospital lacks the sums from this round on.</summary>
-    public sealed record SumsWanted(RoundId Id, HospitalId Hospital, int Round) : IRoundAnswer;
+    public sealed record SumsRequested(RoundId Id, HospitalId Hospital, int Round) : IRoundAnswer;
 
     /// <summary>Coordinator → hospital.</summary>
     /// <param name="Round">The round that was asked for.</param>
@@ -157,10 +158,11 @@ public static class RoundProtocol
     }
 
     /// <summary>Hospital → coordinator. The hospital lacks the earlier result that the job starts from.</summary>
-    public sealed record StartWanted(RoundId Id, HospitalId Hospital) : IRoundAnswer;
+    public sealed record StartRequested(RoundId Id, HospitalId Hospital) : IRoundAnswer;
 
     /// <summary>Coordinator → hospital.</summary>
-    /// <param name="Start">What another hospital has answered to <see cref="ModelWanted"/>; empty if none has.</param>
+    /// <param name="Start">What another hospital has answered to <see cref="ModelRequested"/>; empty if none
+    /// has.</param>
     public sealed record StartSent(RoundId Id, Payload Start) : ICarriesPayload
     {
         public Payload GetPayload() => Start;
@@ -171,7 +173,7 @@ public static class RoundProtocol
     /// <summary>Coordinator → hospital. Another member of this key generation lacks the result that the job starts
     /// from.
     /// </summary>
-    public sealed record ModelWanted(RoundId Id, Digest Generation) : IRoundMessage;
+    public sealed record ModelRequested(RoundId Id, Digest Generation) : IRoundMessage;
 
     /// <summary>Hospital → coordinator.</summary>
     /// <param name="Model">The earlier result with its weights and signatures, under the key generation's job key.
@@ -184,9 +186,9 @@ public static class RoundProtocol
     }
 
     /// <summary>Hospital → coordinator. Progress, or the reason of a refusal, for the job's researchers.</summary>
-    public sealed record Reported(RoundId Id, Letter Letter) : IRoundAnswer
+    public sealed record Reported(RoundId Id, EncryptedProgress Progress) : IRoundAnswer
     {
-        public HospitalId Hospital => Letter.Hospital;
+        public HospitalId Hospital => Progress.Hospital;
     }
 
     /// <summary>Supervisor → hospital. The attempt is over without this hospital's vector. It may stop its work.
@@ -195,7 +197,8 @@ public static class RoundProtocol
 
     /// <summary>Coordinator → hospital. The job has ended or pauses. The hospital may free its patients, its program
     /// and the keys of the key generation.</summary>
-    /// <param name="Id">The attempt that would come next. If the hospital knows it, the job has continued since.</param>
+    /// <param name="Id">The attempt that would come next. If the hospital knows it, the job has continued
+    /// since.</param>
     /// <param name="IsFinal">Whether the hub has the job's last result. The hospital then deletes the job's keys and
     /// its state, and never answers a round of the job again.</param>
     public sealed record JobClosed(RoundId Id, bool IsFinal) : IRoundMessage

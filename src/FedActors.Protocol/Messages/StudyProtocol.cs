@@ -10,11 +10,11 @@ namespace FedActors.Protocol.Messages;
 /// JobScheduler ↔ HospitalAgent. The hub relays what people have signed, and asks what the hospital has decided.
 /// <code>
 ///   scheduler                                hospital
-///      │ ── AnswersWanted ─────────────────▶ │   while a job waits, and when a person asks
+///      │ ── AnswersRequested ─────────────────▶ │   while a job waits, and when a person asks
 ///      │ ◀────────────────────── Answered ── │
 ///      │ ── StudyRelayed, JobRelayed ──────▶ │   if the answer was Unknown
 ///      │ ◀────────────────────── Answered ── │   only if the hospital does not keep it
-///      │ ── DatasetsWanted ────────────────▶ │
+///      │ ── DatasetsRequested ────────────────▶ │
 ///      │ ◀──────────────── DatasetsListed ── │
 /// </code>
 /// The answers help the hub to plan. A hospital checks each offer against its own records, so a hub gains nothing by
@@ -29,7 +29,7 @@ public static class StudyProtocol
     /// <param name="Number">The answer repeats it, so that the hub can tell a new answer from an old one.</param>
     /// <param name="Requests">The hashes of studies, and then of unfinished jobs in the order of their
     /// submission. The hospital frees the memory and the reserved budget of all other jobs.</param>
-    public sealed record AnswersWanted(long Number, ImmutableArray<Digest> Requests) : IStudyQuestion;
+    public sealed record AnswersRequested(long Number, ImmutableArray<Digest> Requests) : IStudyQuestion;
 
     /// <summary>Hospital → scheduler.</summary>
     /// <param name="Number">That of the question; 0 in reply to a relayed study or job.</param>
@@ -43,7 +43,7 @@ public static class StudyProtocol
     public sealed record JobRelayed(SignedJob Job) : IStudyQuestion;
 
     /// <summary>Scheduler → hospital.</summary>
-    public sealed record DatasetsWanted : IStudyQuestion;
+    public sealed record DatasetsRequested : IStudyQuestion;
 
     /// <summary>Hospital → scheduler. Dictionaries are public within the federation.</summary>
     public sealed record DatasetsListed(HospitalId Hospital, ImmutableArray<OfferedDataset> Datasets) : IFromHospital;
@@ -55,7 +55,7 @@ public static class StudyProtocol
     /// <param name="Held">The jobs whose result waits for the officer.</param>
     public sealed record StudyUse(
         SignedSnapshot Snapshot, int JobsLeft, bool Reviews, ImmutableArray<string> Outdated,
-        ImmutableArray<string> Held, StudyDiary Diary)
+        ImmutableArray<string> Held, StudyTimeline Timeline)
     {
         internal void WriteTo(CanonicalWriter writer)
         {
@@ -67,7 +67,7 @@ public static class StudyProtocol
                 foreach (var job in jobs)
                     writer.Text(job);
             }
-            Diary.WriteTo(writer);
+            Timeline.WriteTo(writer);
         }
     }
 
@@ -94,12 +94,12 @@ public static class StudyProtocol
         /// <summary>Whether the answer shows that the hospital has not begun this job. An answer about an older
         /// version shows nothing.</summary>
         /// <param name="job">STUDY.JOB.</param>
-        public bool DeniesBeginning(string job) => IsUnused || Use?.Diary.HasBegun(job) == false;
+        public bool DeniesBeginning(string job) => IsUnused || Use?.Timeline.HasBegun(job) == false;
 
         /// <summary>The hub shortens the reason and removes its control characters. So this is done first.</summary>
-        public RequestVerdict SignedBy(SiteKey key)
+        public RequestVerdict SignedBy(SigningKey key)
         {
-            var safe = this with { Reason = PeerText.Safe(Reason) };
+            var safe = this with { Reason = UntrustedText.Safe(Reason) };
             return safe with { Signature = key.Sign(safe.Describe()) };
         }
 

@@ -10,7 +10,7 @@ public static class NumberText
     /// </summary>
     public static string Of(double value, int? digits = null)
     {
-        var text = value.ToString(digits is { } most ? $"G{most}" : "R", CultureInfo.InvariantCulture);
+        var text = value.ToString(digits is { } max ? $"G{max}" : "R", CultureInfo.InvariantCulture);
         var mark = text.IndexOf('E', StringComparison.Ordinal);
         if (mark < 0)
             return text;

@@ -6,12 +6,12 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Protocol.SecureSum;
 
 /// <summary>The keys of all key generations of one job. A hospital needs the older ones to catch up, but a former
-/// member knows them too. So each key has a last round, which never rises. See BlindSums.md, "Key generation". Not
-/// thread-safe.</summary>
+/// member knows them too. So each key has a last round, which never rises. See SecureAggregation.md, "Key generation".
+/// Not thread-safe.</summary>
 public sealed class JobKeys : IDisposable
 {
     /// <summary>The most keys of a job. A hub must not fill a hospital's disk by beginning key generations.</summary>
-    public const int Most = 4096;
+    public const int Max = 4096;
 
     /// <summary>The bytes of one key in <see cref="Export"/>: the key, and its last round as a little-endian integer.
     /// </summary>
@@ -26,7 +26,7 @@ public sealed class JobKeys : IDisposable
 
     /// <summary>The key that may open the sum of this offer; null if it is unknown, or has ended before that round. Do
     /// not dispose it.</summary>
-    public SecretKey? FindValid(Offer offer)
+    public SecretKey? FindValid(RoundOffer offer)
     {
         if (_entries.GetValueOrDefault(offer.KeyId) is not { } entry || offer.Id.Round > entry.LastRound)
             return null;
@@ -82,10 +82,10 @@ public sealed class JobKeys : IDisposable
         var id = key.Identify();
         if (_entries.TryGetValue(id, out var known))
             _entries[id] = known with { LastRound = Math.Min(known.LastRound, lastRound) };
-        else if (_entries.Count < Most)
+        else if (_entries.Count < Max)
             _entries.Add(id, new Entry(SecretKey.Copy(bytes), Math.Min(lastRound, latestEnd)));
         else
-            throw SumFaults.Refuse(SumFaults.SecaggMalformed, $"The job has had {Most} key generations.");
+            throw SumFaults.Refuse(SumFaults.SecaggMalformed, $"The job has had {Max} key generations.");
     }
 
     private sealed record Entry(SecretKey Key, int LastRound);

@@ -19,15 +19,15 @@ public readonly record struct LedgerHead(long Sequence, Digest Hash, PrivacyBudg
 public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerHead Head, Signature Signature)
 {
     /// <summary>The most characters in a scope.</summary>
-    public const int LongestScope = 200;
+    public const int MaxScopeLength = 200;
 
     /// <summary>Signs the head of <paramref name="hospital"/>'s ledger for <paramref name="scope"/>.</summary>
-    public static SignedLedgerHead By(SiteKey key, HospitalId hospital, string scope, LedgerHead head) =>
+    public static SignedLedgerHead By(SigningKey key, HospitalId hospital, string scope, LedgerHead head) =>
         new(hospital, scope, head, key.Sign(Statement(hospital, scope, head)));
 
     /// <summary>Whether this head has a possible scope and was signed with <paramref name="key"/>.</summary>
-    public bool IsSignedBy(SitePublicKey key) =>
-        Scope.Length <= LongestScope && key.Verifies(Statement(Hospital, Scope, Head), Signature);
+    public bool IsSignedBy(SigningPublicKey key) =>
+        Scope.Length <= MaxScopeLength && key.Verifies(Statement(Hospital, Scope, Head), Signature);
 
     /// <summary>Writes a head and its signature into a message that may contain one.</summary>
     public static CanonicalWriter Write(SignedLedgerHead? head, CanonicalWriter writer)

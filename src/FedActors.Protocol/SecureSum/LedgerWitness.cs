@@ -11,11 +11,11 @@ namespace FedActors.Protocol.SecureSum;
 public sealed class LedgerWitness
 {
     /// <summary>Largest number of hospitals that one hospital watches. See <see cref="Watched"/>.</summary>
-    public const int MostWatched = 32;
+    public const int MaxWatched = 32;
 
     /// <summary>A witness remembers this many ledgers of one hospital, and ignores further ones. Otherwise a hospital
     /// could fill the journals of all others.</summary>
-    public const int MostScopes = 32;
+    public const int MaxScopes = 32;
 
     private readonly ImmutableDictionary<HospitalId, ImmutableList<SignedLedgerHead>> _newest;
 
@@ -33,7 +33,7 @@ public sealed class LedgerWitness
     public static ImmutableArray<HospitalId> Watched(HospitalId by, ImmutableArray<HospitalId> roster)
     {
         var own = roster.BinarySearch(by);
-        var count = Math.Min(MostWatched, roster.Length - 1);
+        var count = Math.Min(MaxWatched, roster.Length - 1);
         return own < 0 ? [] : [.. Enumerable.Range(own + 1, count).Select(index => roster[index % roster.Length])];
     }
 
@@ -80,7 +80,7 @@ public sealed class LedgerWitness
     /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
     public bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } known
         ? known.Head.Sequence < head.Head.Sequence
-        : Of(head.Hospital).Count < MostScopes;
+        : Of(head.Hospital).Count < MaxScopes;
 
     private LedgerWitness With(SignedLedgerHead head) =>
         new(_newest.SetItem(head.Hospital, Of(head.Hospital).RemoveAll(old => old.Scope == head.Scope).Add(head)));

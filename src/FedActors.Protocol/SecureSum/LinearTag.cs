@@ -5,7 +5,7 @@
 //            of a word's top bit.
 //  Error:    a changed vector has the same tag with a chance of at most 2^-64.
 //  Time:     does not depend on the words.
-//  Proof:    BlindSums.md, "Integrity"
+//  Proof:    SecureAggregation.md, "Integrity"
 
 using System.Numerics;
 using System.Numerics.Tensors;
@@ -33,7 +33,7 @@ public static class LinearTag
     {
         var gate = new Lock();
         UInt128 tag = 0;
-        Tiles.Run(words.Length, (start, length) =>
+        ParallelChunks.Run(words.Length, (start, length) =>
         {
             var part = ComputeFrom(start, key, words.Span.Slice(start, length), wordBits);
             lock (gate)

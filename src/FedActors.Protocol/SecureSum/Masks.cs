@@ -29,7 +29,7 @@ public sealed class Masks : IDisposable
     public static SecretKey DeriveOwn(SecretKey seed, Digest together) =>
         seed.Derive(new CanonicalWriter("FA/own/v1").Digest(together));
 
-    /// <summary>Hashes the set of hospitals that mask together (S in BlindSums.md).</summary>
+    /// <summary>Hashes the set of hospitals that mask together (S in SecureAggregation.md).</summary>
     public static Digest Name(ImmutableArray<HospitalId> together) =>
         new CanonicalWriter("FA/together/v1").Hospitals(together).Seal();
 

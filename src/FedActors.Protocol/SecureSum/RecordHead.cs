@@ -5,28 +5,28 @@ namespace FedActors.Protocol.SecureSum;
 
 /// <summary>Where a hash chain ends. The default value is the end of an empty chain.</summary>
 /// <param name="Link">That of the last entry. Each entry has a salt, so a link confirms no guess.</param>
-public readonly record struct ChainEnd(long Entries, Digest Link)
+public readonly record struct ChainHead(long Entries, Digest Link)
 {
     /// <summary>The end of the chain with these links.</summary>
-    public static ChainEnd Of(ImmutableList<Digest> links) => links.IsEmpty ? default : new(links.Count, links[^1]);
+    public static ChainHead Of(ImmutableList<Digest> links) => links.IsEmpty ? default : new(links.Count, links[^1]);
 
     /// <summary>Whether the chain with these links once ended here. A fork of the same length did not.</summary>
     public bool IsIn(ImmutableList<Digest> links) =>
         Entries <= 0 || Entries <= links.Count && links[(int)Entries - 1] == Link;
 }
 
-/// <summary>The ends of a hospital's book of studies and release record, signed by the hospital. Witnesses keep it, so
+/// <summary>The ends of a hospital's study log and release record, signed by the hospital. Witnesses keep it, so
 /// that the hospital can detect an old copy of its disk. See docs/backup.md.</summary>
 /// <param name="Run">Random, and new for each start of the node. Within one run, a later head covers an earlier one.
 /// </param>
 /// <param name="Generation">Grows with each restore. So the heads after a restore rank above the lost ones.</param>
 public sealed record RecordHead(
-    HospitalId Hospital, Digest Run, long Generation, DateTimeOffset At, ChainEnd Book, ChainEnd Releases)
+    HospitalId Hospital, Digest Run, long Generation, DateTimeOffset At, ChainHead StudyLog, ChainHead Releases)
 {
     /// <summary>The most studies in <see cref="Left"/>.</summary>
-    public const int MostLeft = 16;
+    public const int MaxLeft = 16;
 
-    /// <summary>The number of the officers' decisions in the book.</summary>
+    /// <summary>The number of the officers' decisions in the study log.</summary>
     public long Decisions { get; init; }
 
     /// <summary>When the node last noticed another policy or another list of opt-outs.</summary>
@@ -43,30 +43,30 @@ public sealed record RecordHead(
     public Signature Signature { get; init; }
 
     /// <summary>Signs the head with the hospital's key.</summary>
-    public RecordHead SignedBy(SiteKey key)
+    public RecordHead SignedBy(SigningKey key)
     {
         var named = this with { Key = key.Public.Hash };
         return named with { Signature = key.Sign(named.Describe()) };
     }
 
     /// <summary>Whether this head has a possible size and was signed with <paramref name="key"/>.</summary>
-    public bool IsSignedBy(SitePublicKey key) =>
-        Left.Length <= MostLeft && Key == key.Hash && key.Verifies(Describe(), Signature);
+    public bool IsSignedBy(SigningPublicKey key) =>
+        Left.Length <= MaxLeft && Key == key.Hash && key.Verifies(Describe(), Signature);
 
     /// <summary>Orders the heads of one hospital. Only the hospital can tell whether a higher one covers a lower one.
     /// </summary>
-    public (long Generation, long Book, long Releases) Rank() => (Generation, Book.Entries, Releases.Entries);
+    public (long Generation, long StudyLog, long Releases) Rank() => (Generation, StudyLog.Entries, Releases.Entries);
 
     /// <summary>Whether this head ranks above the other one.</summary>
     public bool IsAfter(RecordHead other) => Rank().CompareTo(other.Rank()) > 0;
 
     /// <summary>Whether both chains end at the same entries.</summary>
-    public bool HasSameEnds(RecordHead other) => Book == other.Book && Releases == other.Releases;
+    public bool HasSameEnds(RecordHead other) => StudyLog == other.StudyLog && Releases == other.Releases;
 
     internal Digest Describe()
     {
         var writer = new CanonicalWriter("FA/record-head/v1").Hospital(Hospital).Digest(Key).Digest(Run);
-        writer.Int64(Generation).Int64(At.UtcTicks).Int64(Book.Entries).Digest(Book.Link);
+        writer.Int64(Generation).Int64(At.UtcTicks).Int64(StudyLog.Entries).Digest(StudyLog.Link);
         writer.Int64(Releases.Entries).Digest(Releases.Link).Int64(Decisions).Int64(RulesAt.UtcTicks);
         writer.Int32(Left.Length);
         foreach (var study in Left)

@@ -12,10 +12,10 @@ namespace FedActors.Protocol.SecureSum;
 public sealed class RecordWitness
 {
     /// <summary>A witness remembers this many runs of one hospital.</summary>
-    public const int MostRuns = 4;
+    public const int MaxRuns = 4;
 
     /// <summary>The most heads in one message: those of one hospital, and of all that it watches.</summary>
-    public const int MostHeads = MostRuns * (LedgerWitness.MostWatched + 1);
+    public const int MaxHeads = MaxRuns * (LedgerWitness.MaxWatched + 1);
 
     private readonly ImmutableSortedDictionary<HospitalId, ImmutableList<RecordHead>> _heads;
 
@@ -34,7 +34,7 @@ public sealed class RecordWitness
     /// <summary>Selects the heads that this witness lacks, and that their hospitals have signed.</summary>
     public ImmutableArray<RecordHead> NewsIn(IEnumerable<RecordHead> heads, Roster roster) =>
     [
-        .. heads.Take(MostHeads).Where(Lacks)
+        .. heads.Take(MaxHeads).Where(Lacks)
             .Where(head => roster.KeyOf(head.Hospital) is { } key && head.IsSignedBy(key)),
     ];
 
@@ -50,13 +50,13 @@ public sealed class RecordWitness
             return false;
         if (known.Find(other => other.Run == head.Run) is { } earlier)
             return head.IsAfter(earlier);
-        return known.Count < MostRuns || head.IsAfter(known[^1]);
+        return known.Count < MaxRuns || head.IsAfter(known[^1]);
     }
 
     private RecordWitness With(RecordHead head)
     {
         var others = Of(head.Hospital).Where(other => other.Key == head.Key && other.Run != head.Run);
-        var highest = others.Append(head).OrderByDescending(one => one.Rank()).Take(MostRuns);
+        var highest = others.Append(head).OrderByDescending(one => one.Rank()).Take(MaxRuns);
         return new RecordWitness(_heads.SetItem(head.Hospital, [.. highest]));
     }
 }

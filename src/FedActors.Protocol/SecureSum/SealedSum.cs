@@ -43,12 +43,13 @@ public sealed record Contribution(HospitalId Hospital, ByteString Nonce, SignedL
 }
 
 /// <summary>The encrypted result of one round's secure aggregation, as the hub stores and sends it. The masks have
-/// cancelled or been removed. The one-time pads remain, and only a hospital can remove them: see <see cref="Seal"/>.
+/// cancelled or been removed. The one-time pads remain, and only a hospital can remove them: see
+/// <see cref="SumCipher"/>.
 /// </summary>
 /// <param name="Contributions">One for each hospital in the sum, sorted.</param>
-public sealed record SealedSum(Offer Offer, ImmutableArray<Contribution> Contributions, SealedVector Vector)
+public sealed record SealedSum(RoundOffer Offer, ImmutableArray<Contribution> Contributions, SealedVector Vector)
 {
-    /// <summary>The hospitals in the sum (U in BlindSums.md).</summary>
+    /// <summary>The hospitals in the sum (U in SecureAggregation.md).</summary>
     public ImmutableArray<HospitalId> ListHospitals() => [.. Contributions.Select(part => part.Hospital)];
 
     /// <summary>The same sum, with its words in another form: in the message, or in a file.</summary>

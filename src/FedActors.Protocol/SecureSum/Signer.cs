@@ -8,4 +8,4 @@ namespace FedActors.Protocol.SecureSum;
 /// <param name="Key">Its signing key.</param>
 /// <param name="Roster">The members that it trusts now.</param>
 /// <param name="Random">The source of keys, seeds and shares.</param>
-public sealed record Signer(HospitalId Hospital, SiteKey Key, Roster Roster, IRandomSource Random);
+public sealed record Signer(HospitalId Hospital, SigningKey Key, Roster Roster, IRandomSource Random);

@@ -17,10 +17,10 @@ namespace FedActors.Protocol.SecureSum;
 public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinSurvivors)
 {
     /// <summary>The least number of hospitals. With fewer, a sum does not hide single updates.</summary>
-    public const int LeastHospitals = 3;
+    public const int MinHospitals = 3;
 
     /// <summary>The most hospitals of a job. Each pair of them has a mask in every round.</summary>
-    public const int MostHospitals = 256;
+    public const int MaxHospitals = 256;
 
     /// <summary>Hospitals that may drop out before the survivors are fixed without preventing a sum.</summary>
     public int ToleratedDropouts => Hospitals - MinSurvivors;
@@ -33,31 +33,31 @@ public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinS
     /// <param name="corrupt">1 to hospitals - 2; null for the default.</param>
     /// <param name="minSurvivors">The policy's floor, at most <paramref name="hospitals"/>.</param>
     /// <exception cref="ArgumentOutOfRangeException">A number is out of its range.</exception>
-    public static Thresholds For(int hospitals, int? corrupt = null, int minSurvivors = LeastHospitals)
+    public static Thresholds For(int hospitals, int? corrupt = null, int minSurvivors = MinHospitals)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(hospitals, LeastHospitals);
+        ArgumentOutOfRangeException.ThrowIfLessThan(hospitals, MinHospitals);
         var c = corrupt ?? DefaultCorrupt(hospitals);
         ArgumentOutOfRangeException.ThrowIfLessThan(c, 1, nameof(corrupt));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(c, hospitals - 2, nameof(corrupt));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(minSurvivors, hospitals);
         var quorum = (hospitals + c) / 2 + 1;
         return new Thresholds(hospitals, c, quorum,
-            Math.Max(Math.Max(LeastHospitals, c + 2), Math.Max(quorum, minSurvivors)));
+            Math.Max(Math.Max(MinHospitals, c + 2), Math.Max(quorum, minSurvivors)));
     }
 
-    /// <summary>The thresholds of a round whose sum needs at least <paramref name="least"/> hospitals. A set of
+    /// <summary>The thresholds of a round whose sum needs at least <paramref name="min"/> hospitals. A set of
     /// participants that is too small gets thresholds that it cannot meet.</summary>
     /// <param name="colluders">The hospitals that the job's shared noise assumes to collude. They count as corrupt.
     /// </param>
-    public static Thresholds Choose(int invited, int least, int colluders = 0)
+    public static Thresholds Choose(int invited, int min, int colluders = 0)
     {
-        if (invited < LeastHospitals || invited < least)
-            return new Thresholds(invited, Corrupt: 0, Quorum: invited, MinSurvivors: Math.Max(invited, least));
+        if (invited < MinHospitals || invited < min)
+            return new Thresholds(invited, Corrupt: 0, Quorum: invited, MinSurvivors: Math.Max(invited, min));
         // With n - 2 corrupt hospitals, a sum already needs all hospitals.
         var corrupt = Math.Clamp(colluders, DefaultCorrupt(invited), invited - 2);
-        return For(invited, corrupt, least);
+        return For(invited, corrupt, min);
     }
 
     /// <summary>The hospitals whose equal answers convince the hub: n_c + 1. At least one of them is honest.</summary>
-    public int Convincing => Corrupt + 1;
+    public int SignatureThreshold => Corrupt + 1;
 }

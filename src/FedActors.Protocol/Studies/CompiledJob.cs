@@ -40,7 +40,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     /// <exception cref="FaultException">The job is malformed.</exception>
     public void CheckTerms()
     {
-        ReadingBudget.ReserveList(Terms.Participation.Require.Length);
+        ParsingBudget.ReserveList(Terms.Participation.Require.Length);
         if (!IsIntact)
             throw Refuse("job", "The job's settings do not match their hash.", "Submit the job again.");
         if (!HospitalId.IsPlain(Terms.Name))
@@ -72,7 +72,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     public override string ToString() => $"job {Terms.FullName}";
 
     private static FaultException Refuse(string key, string what, string fix) =>
-        new(new Fault(InputFaults.ValueOutOfRange, PeerText.Safe(what), key, fix));
+        new(new Fault(InputFaults.ValueOutOfRange, UntrustedText.Safe(what), key, fix));
 
     private static Digest HashText(string text) => Digest.Of(Encoding.UTF8.GetBytes(text));
 
@@ -94,8 +94,8 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
 /// <param name="Weights">SHA-256 of the weights of the earlier job; null unless the job starts from one.</param>
 /// <param name="Inherited">What the analysis has taken from the earlier result; empty unless the job starts from one.
 /// </param>
-/// <param name="NominalPatients">The sum of the hospitals' public numbers of patients; 0 unless a job with noise needs
-/// it.</param>
+/// <param name="NominalPatients">The sum of the hospitals' public numbers of patients; 0 unless a job with differential
+/// privacy needs it.</param>
 public sealed record JobStart(Digest? Weights = null, string Inherited = "", long NominalPatients = 0)
 {
     public static JobStart None { get; } = new();

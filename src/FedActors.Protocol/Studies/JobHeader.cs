@@ -20,6 +20,6 @@ public sealed record JobHeader(
     public bool IsSameAs(JobHeader other) => ComputeHash() == (other with { Author = Author }).ComputeHash();
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
-    public bool IsGenuine(Roster roster) =>
+    public bool HasValidSignature(Roster roster) =>
         roster.FindResearcherKey(Author)?.Verifies(ComputeHash(), Signature) == true;
 }

@@ -6,7 +6,7 @@ namespace FedActors.Protocol.Studies;
 
 /// <summary>The key of a person or a hospital. A study names its members, but an approval holds for their keys.
 /// </summary>
-/// <param name="Key">As <see cref="SitePublicKey.Hash"/>.</param>
+/// <param name="Key">As <see cref="SigningPublicKey.Hash"/>.</param>
 public sealed record MemberKey(string Name, Digest Key)
 {
     /// <summary>The keys of a study's people and hospitals. A revoked member has no key.</summary>

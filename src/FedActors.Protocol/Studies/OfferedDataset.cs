@@ -11,7 +11,7 @@ public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> 
     /// <summary>Default until the hospital has signed.</summary>
     public Signature Signature { get; init; }
 
-    public OfferedDataset SignedBy(SiteKey key) => this with { Signature = key.Sign(Describe()) };
+    public OfferedDataset SignedBy(SigningKey key) => this with { Signature = key.Sign(Describe()) };
 
     /// <summary>Whether this member has signed the name and every key of every column.</summary>
     public bool IsSignedBy(HospitalId hospital, Roster roster) =>

@@ -11,12 +11,12 @@ namespace FedActors.Protocol.Studies;
 public sealed record Quorum(ParticipationRules Participation, SharedNoise? Noise)
 {
     /// <summary>The job's own floor, for a round with so many participants.</summary>
-    public int CountLeast(int participants) =>
-        Math.Max(Participation.CountLeast(), Noise?.CountSurvivors(participants) ?? 0);
+    public int CountMin(int participants) =>
+        Math.Max(Participation.CountMin(), Noise?.CountSurvivors(participants) ?? 0);
 
     /// <summary>The thresholds of the secure sum.</summary>
     public Thresholds ChooseThresholds(int participants) =>
-        Thresholds.Choose(participants, CountLeast(participants), Noise?.Colluders ?? 0);
+        Thresholds.Choose(participants, CountMin(participants), Noise?.Colluders ?? 0);
 
     /// <summary>The hospitals that must be in the sum. This exceeds <paramref name="participants"/> if those are too
     /// few.
@@ -27,8 +27,8 @@ public sealed record Quorum(ParticipationRules Participation, SharedNoise? Noise
     /// allows.</summary>
     public int CountSigners()
     {
-        int[] floors = [Thresholds.LeastHospitals, CountLeast(0), Participation.Require.Length];
-        return ChooseThresholds(floors.Max()).Convincing;
+        int[] floors = [Thresholds.MinHospitals, CountMin(0), Participation.Require.Length];
+        return ChooseThresholds(floors.Max()).SignatureThreshold;
     }
 
     /// <summary>Whether a sum may lack one of these participants.</summary>

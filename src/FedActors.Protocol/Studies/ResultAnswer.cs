@@ -46,14 +46,15 @@ public sealed record ResultAnswer(
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, SignatureFile.Json);
 
-    public ResultAnswer Sign(ResultClaim claim, SiteKey key) =>
+    public ResultAnswer Sign(ResultClaim claim, SigningKey key) =>
         this with { Signature = key.Sign(Hash(claim.ComputeHash())) };
 
     /// <summary>Whether this hospital of the roster and of the study has signed exactly this answer.</summary>
-    public bool IsGenuine(ResultClaim claim, Roster roster) => IsGenuine(claim.Study, claim.ComputeHash(), roster);
+    public bool HasValidSignature(ResultClaim claim, Roster roster) =>
+        HasValidSignature(claim.Study, claim.ComputeHash(), roster);
 
-    /// <inheritdoc cref="IsGenuine(ResultClaim, Roster)"/>
-    public bool IsGenuine(SignedStudy study, Digest claim, Roster roster) =>
+    /// <inheritdoc cref="HasValidSignature(ResultClaim, Roster)"/>
+    public bool HasValidSignature(SignedStudy study, Digest claim, Roster roster) =>
         study.Plan.Hospitals.Contains(Hospital) && roster.KeyOf(Hospital)?.Verifies(Hash(claim), Signature) == true;
 
     private Digest Hash(Digest claim) => Snapshot.WriteTo(new CanonicalWriter("FA/result-answer/v3"))

@@ -29,23 +29,24 @@ public sealed record ResultEvidence(
     /// <param name="formerKeys">The former keys of a researcher. A study may outlast its author's key. The
     /// hospitals' signatures show that the key was valid when they accepted the study or the job.</param>
     /// <returns>The first forgery; null if there is none.</returns>
-    public Fault? FindForgery(Roster roster, Func<string, IEnumerable<SitePublicKey>> formerKeys)
+    public Fault? FindInvalidSignature(Roster roster, Func<string, IEnumerable<SigningPublicKey>> formerKeys)
     {
         var study = Claim.Study;
         var job = Claim.Job;
         if (study.Federation != roster.Federation)
             return Forged("The study belongs to another federation.");
-        if (!study.IsGenuine(roster) && !formerKeys(study.Author).Any(key => key.Verifies(study.Hash, study.Signature)))
+        if (!study.HasValidSignature(roster)
+            && !formerKeys(study.Author).Any(key => key.Verifies(study.Hash, study.Signature)))
             return Forged("The study is not one that a researcher of this federation signed.");
         var jobHash = job.ComputeHash();
-        if (!job.IsGenuine(roster) && !formerKeys(job.Author).Any(key => key.Verifies(jobHash, job.Signature)))
+        if (!job.HasValidSignature(roster) && !formerKeys(job.Author).Any(key => key.Verifies(jobHash, job.Signature)))
             return Forged("The job is not one that a researcher of this federation signed.");
         if (job.Study != study.Hash || !study.Plan.People.Contains(job.Author))
             return Forged("The job does not belong to this study.");
         if (Answers.DistinctBy(answer => answer.Hospital).Count() < Answers.Length)
             return Forged("A hospital has two answers.");
         var signed = Answers.Where(answer => answer.Verdict != ResultVerdict.Unsigned);
-        if (signed.FirstOrDefault(answer => !answer.IsGenuine(Claim, roster)) is { } wrong)
+        if (signed.FirstOrDefault(answer => !answer.HasValidSignature(Claim, roster)) is { } wrong)
             return Forged($"The signature of {wrong.Hospital} does not fit this study, job and result.");
         return null;
     }
@@ -57,7 +58,7 @@ public sealed record ResultEvidence(
             return null;
         var names = string.Join(", ", List(ResultVerdict.Differs));
         return new Fault(StudyFaults.ResultDisputed,
-            $"{names} computed another result. {PeerText.Safe(first.Detail)}", "",
+            $"{names} computed another result. {UntrustedText.Safe(first.Detail)}", "",
             "Do not use the result. Check that all hospitals run the same version of FedActors. If they do, tell the "
             + "federation's office.");
     }

@@ -6,7 +6,7 @@ using FedActors.Protocol.Numerics;
 namespace FedActors.Protocol.Studies;
 
 /// <summary>A job's outcome under a random key R. Hospitals get R from the job key, and researchers from a
-/// <see cref="ReaderBox"/>.</summary>
+/// <see cref="WrappedKey"/>.</summary>
 /// <param name="WrappedKey">R, encrypted under a key that follows from the key generation's job key, and from the sums
 /// that the result belongs to. So the hub cannot make a hospital dispute the true result of another round.</param>
 /// <param name="HasFailed">Whether a sum has ended the job. The reason is within the content.</param>
@@ -80,15 +80,15 @@ public sealed class ResultPart
 public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agrees, ByteString Answer)
 {
     /// <summary>The hub drops an answer with more bytes.</summary>
-    public const int MostBytes = 1 << 13;
+    public const int MaxBytes = 1 << 13;
 
     public Signature Signature { get; init; }
 
     /// <param name="job">As <see cref="SignedJob.Hash"/>.</param>
-    public SealedVerdict SignedBy(SiteKey key, Digest job) => this with { Signature = key.Sign(Describe(job)) };
+    public SealedVerdict SignedBy(SigningKey key, Digest job) => this with { Signature = key.Sign(Describe(job)) };
 
     /// <inheritdoc cref="SignedBy" path="/param"/>
-    public bool IsGenuine(Roster roster, Digest job) =>
+    public bool HasValidSignature(Roster roster, Digest job) =>
         roster.KeyOf(Hospital)?.Verifies(Describe(job), Signature) == true;
 
     /// <summary>The answer; null if R does not open it, or if it is not this hospital's. No signature is checked.
@@ -110,14 +110,15 @@ public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agre
 /// <param name="Model">The weights under R; empty if the job has none.</param>
 public sealed record ReleasedResult(
     SealedResult Result, ImmutableArray<HospitalId> Hospitals, ImmutableArray<SealedVerdict> Verdicts,
-    ImmutableArray<ReaderBox> Boxes, Payload Model)
+    ImmutableArray<WrappedKey> Boxes, Payload Model)
 {
-    /// <summary>R, and the bytes of the outcome. Null if no box opens the result for this reader. Anybody can make
-    /// such a box, so the caller must check the verdicts.</summary>
-    /// <param name="name">As <see cref="ReaderBox.Reader"/>.</param>
+    /// <summary>R, and the bytes of the outcome. Null if no wrapped key opens the result for this reader. Anybody can
+    /// make such a wrapped key, so the caller must check the verdicts.</summary>
+    /// <param name="name">As <see cref="WrappedKey.Reader"/>.</param>
     public (SecretKey Key, byte[] Outcome)? Open(Digest name, HybridKey reader)
     {
-        foreach (var key in Boxes.Where(box => box.Reader == name).Select(box => box.Open(reader)).OfType<SecretKey>())
+        foreach (var key in Boxes.Where(wrappedKey => wrappedKey.Reader == name).Select(box => box.Open(reader))
+            .OfType<SecretKey>())
         {
             if (ResultPart.Outcome.Decrypt(key, Result.Content.Bytes) is { } outcome)
                 return (key, outcome);

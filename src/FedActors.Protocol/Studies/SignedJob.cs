@@ -37,7 +37,7 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     public Quorum ChooseQuorum(ImmutableArray<HospitalId> participants) =>
         HasFixedHospitals ? Quorum.NeedingAll(participants) : Quorum;
 
-    public SignedJob SignedBy(SiteKey key) => this with { Signature = key.Sign(ComputeHash()) };
+    public SignedJob SignedBy(SigningKey key) => this with { Signature = key.Sign(ComputeHash()) };
 
     /// <summary>Names the job. It covers everything but the signatures.</summary>
     public Digest ComputeHash() => ToHeader().ComputeHash();
@@ -50,5 +50,5 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     public int CountSigners(StudyPlan study) => (NeedsAll ? Quorum.NeedingAll(study.Hospitals) : Quorum).CountSigners();
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
-    public bool IsGenuine(Roster roster) => roster.FindResearcherKey(Author)?.Verifies(Hash, Signature) == true;
+    public bool HasValidSignature(Roster roster) => roster.FindResearcherKey(Author)?.Verifies(Hash, Signature) == true;
 }

@@ -16,14 +16,14 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
 
     private static readonly ConditionalWeakTable<SignedStudy, StrongBox<Digest>> Hashes = [];
 
-    public static SignedStudy Sign(Digest federation, StudyPlan plan, string author, SiteKey key)
+    public static SignedStudy Sign(Digest federation, StudyPlan plan, string author, SigningKey key)
     {
         var unsigned = new SignedStudy(federation, plan, author, default);
         return unsigned with { Signature = key.Sign(unsigned.Hash) };
     }
 
     /// <summary>Whether a researcher of this roster has signed exactly this study.</summary>
-    public bool IsGenuine(Roster roster) => Federation == roster.Federation
+    public bool HasValidSignature(Roster roster) => Federation == roster.Federation
         && roster.FindResearcherKey(Author)?.Verifies(Hash, Signature) == true;
 
     private Digest ComputeHash()
@@ -33,7 +33,7 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
         writer.Hospitals(Plan.Hospitals).Text(Plan.Dataset).Int32(Plan.MinimumCount).Int32(Plan.UnplannedJobs);
         writer.Int32(Plan.Version).Text(Plan.Reason).Flag(Plan.IsRetracted).Text(Plan.Title).Int32(Plan.Explore.Jobs);
         writer.Text(Plan.Legal.Controller).Text(Plan.Legal.Basis).Text(Plan.Legal.Permit).Text(Plan.Legal.Contact);
-        foreach (var list in (ImmutableArray<Definition>[])[Plan.Variables, Plan.Populations])
+        foreach (var list in (ImmutableArray<NamedExpression>[])[Plan.Variables, Plan.Populations])
         {
             writer.Int32(list.Length);
             foreach (var definition in list)

@@ -23,11 +23,11 @@ public sealed record SignedSnapshot(HospitalId Hospital, SnapshotName Name)
     public Signature Signature { get; init; }
 
     /// <param name="study">Any version.</param>
-    public SignedSnapshot SignedBy(SiteKey key, SignedStudy study) =>
+    public SignedSnapshot SignedBy(SigningKey key, SignedStudy study) =>
         this with { Signature = key.Sign(Describe(study)) };
 
     /// <inheritdoc cref="SignedBy" path="/param"/>
-    public bool IsGenuine(Roster roster, SignedStudy study) => study.Plan.Hospitals.Contains(Hospital)
+    public bool HasValidSignature(Roster roster, SignedStudy study) => study.Plan.Hospitals.Contains(Hospital)
         && roster.KeyOf(Hospital)?.Verifies(Describe(study), Signature) == true;
 
     private Digest Describe(SignedStudy study) =>

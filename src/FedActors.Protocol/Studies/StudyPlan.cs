@@ -14,14 +14,15 @@ namespace FedActors.Protocol.Studies;
 /// <param name="Columns">The columns that jobs may read.
 /// A name that ends with * stands for all names that begin so.</param>
 /// <param name="Jobs">The planned jobs, each within this study.</param>
-/// <param name="Budget">What all jobs with noise may cost together; null if the study has no such jobs.</param>
+/// <param name="Budget">What all jobs with differential privacy may cost together; null if the study has no such
+/// jobs.</param>
 public sealed record StudyPlan(
     string Name, string Purpose, string Ethics, DateOnly Ends, ImmutableArray<string> People,
     ImmutableArray<HospitalId> Hospitals, string Dataset, ImmutableArray<string> Columns,
     ImmutableArray<CompiledJob> Jobs, PrivacyBudget? Budget = null)
 {
     /// <summary>The usual <see cref="MinimumCount"/>.</summary>
-    public const int UsualMinimumCount = 5;
+    public const int DefaultMinimumCount = 5;
 
     /// <summary>The column whose values are the <see cref="Hospitals"/>.</summary>
     public const string HospitalColumn = "hospital";
@@ -41,11 +42,11 @@ public sealed record StudyPlan(
     public LegalFacts Legal { get; init; } = new("", "", "", "");
 
     /// <summary>Each can use the study's columns, and the variables before it.</summary>
-    public ImmutableArray<Definition> Variables { get; init; } = [];
+    public ImmutableArray<NamedExpression> Variables { get; init; } = [];
 
-    public ImmutableArray<Definition> Populations { get; init; } = [];
+    public ImmutableArray<NamedExpression> Populations { get; init; } = [];
 
-    public Exploration Explore { get; init; } = new([], Jobs: 0);
+    public ExploratoryJobs Explore { get; init; } = new([], Jobs: 0);
 
     /// <summary>How many jobs with differential privacy may run although no officer has seen them, in all versions of
     /// the study together. Epsilon covers neither the duration nor the failure of such a job.</summary>
@@ -53,7 +54,7 @@ public sealed record StudyPlan(
 
     /// <summary>Results without noise round their counts to multiples of this number. Each job of the study has it.
     /// </summary>
-    public int MinimumCount { get; init; } = UsualMinimumCount;
+    public int MinimumCount { get; init; } = DefaultMinimumCount;
 
     /// <summary>Whether this is the name of <see cref="HospitalColumn"/>.</summary>
     public static bool IsHospital(string column) => column.Equals(HospitalColumn, StringComparison.OrdinalIgnoreCase);
@@ -77,7 +78,7 @@ public sealed record StudyPlan(
         if (namesakes.Count == 0 || namesakes.Exists(planned => planned.FirstRun.Hash == first.Hash))
             return null;
         return new Fault(JobFaults.JobBeyondStudy,
-            PeerText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job with other settings."),
+            UntrustedText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job with other settings."),
             "job.name", "Give the job another name. To change the planned job, run 'fedactors study amend'.");
 
         static string Fold(CompiledJob named) => JobRun.Parse(named.Terms.Name.ToLowerInvariant()).Job;
@@ -86,7 +87,7 @@ public sealed record StudyPlan(
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
     public bool Covers(string column)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         return Columns.Any(own => own.EndsWith('*')
             ? column.AsSpan().StartsWith(own.AsSpan(..^1), StringComparison.OrdinalIgnoreCase)
             : column.Equals(own, StringComparison.OrdinalIgnoreCase));
@@ -114,7 +115,7 @@ public sealed record StudyPlan(
 /// <param name="Permit">The reference of an authority's permit, or of an agreement.</param>
 public sealed record LegalFacts(string Controller, string Basis, string Permit, string Contact);
 
-/// <summary>The jobs without noise that may run although no officer has seen them. They need the access level
-/// trusted.</summary>
+/// <summary>The jobs without differential privacy that may run although no officer has seen them. They need the access
+/// level trusted.</summary>
 /// <param name="Jobs">For all versions of the study together.</param>
-public sealed record Exploration(ImmutableArray<string> Analyses, int Jobs);
+public sealed record ExploratoryJobs(ImmutableArray<string> Analyses, int Jobs);

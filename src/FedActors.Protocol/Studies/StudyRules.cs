@@ -7,60 +7,60 @@ namespace FedActors.Protocol.Studies;
 public static class StudyRules
 {
     /// <summary>The most characters in all texts of a study together. One message carries them.</summary>
-    public const int LongestStudy = 1 << 20;
+    public const int MaxStudyDuration = 1 << 20;
 
     /// <summary>The most characters in the name of a column.</summary>
-    public const int LongestColumn = 200;
+    public const int MaxColumnLength = 200;
 
     /// <summary>The most jobs of one study, planned or not.</summary>
-    public const int MostJobs = 1000;
+    public const int MaxJobs = 1000;
 
     /// <summary>The largest <see cref="StudyPlan.MinimumCount"/>.</summary>
-    public const int LargestMinimumCount = 1_000_000;
+    public const int MaxMinimumCount = 1_000_000;
 
-    private const int LongestName = 40;
-    private const int MostColumns = 2000;
-    private const int MostPlanned = 100;
-    private const int MostDefinitions = 500;
+    private const int MaxNameLength = 40;
+    private const int MaxColumns = 2000;
+    private const int MaxPlanned = 100;
+    private const int MaxDefinitions = 500;
 
     /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
     public static bool IsName(string name) =>
-        HospitalId.IsPlain(name) && name.Length <= LongestName && !name.Contains('.');
+        HospitalId.IsPlain(name) && name.Length <= MaxNameLength && !name.Contains('.');
 
     public static IEnumerable<Fault> FindFaults(SignedStudy study)
     {
         var plan = study.Plan;
         if (!IsName(plan.Name))
-            yield return OutOfRange("name", $"Use 1 to {LongestName} letters, digits, '-' or '_'.");
+            yield return OutOfRange("name", $"Use 1 to {MaxNameLength} letters, digits, '-' or '_'.");
         foreach (var (key, text) in ((string, string)[])[("purpose", plan.Purpose), ("dataset", plan.Dataset)])
         {
-            if (string.IsNullOrWhiteSpace(text) || text.Length > PeerText.Longest)
-                yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
+            if (string.IsNullOrWhiteSpace(text) || text.Length > UntrustedText.Longest)
+                yield return OutOfRange(key, $"Write 1 to {UntrustedText.Longest} characters.");
         }
         foreach (var fault in CheckWords(plan).Concat(CheckDefinitions(plan)).Concat(CheckUnseenJobs(plan)))
             yield return fault;
         if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
             yield return OutOfRange(
-                "people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
+                "people", $"List the researchers by their names, among them {UntrustedText.Safe(study.Author)}.");
         if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
             yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
-        if (plan.Columns.Length is 0 or > MostColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
+        if (plan.Columns.Length is 0 or > MaxColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
             yield return OutOfRange(
-                "columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
-        if (plan.Columns.Any(column => column.Length > LongestColumn))
-            yield return OutOfRange("columns", $"A name has at most {LongestColumn} characters.");
-        if (plan.MinimumCount is < 1 or > LargestMinimumCount)
-            yield return OutOfRange("minimum-count", $"Write a whole number from 1 to {LargestMinimumCount:#,0}.");
-        if (plan.Jobs.Length > MostPlanned)
-            yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
-        if (plan.Length > LongestStudy)
-            yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
+                "columns", $"List 1 to {MaxColumns:#,0} columns. A name may end with *, as in \"f*\".");
+        if (plan.Columns.Any(column => column.Length > MaxColumnLength))
+            yield return OutOfRange("columns", $"A name has at most {MaxColumnLength} characters.");
+        if (plan.MinimumCount is < 1 or > MaxMinimumCount)
+            yield return OutOfRange("minimum-count", $"Write a whole number from 1 to {MaxMinimumCount:#,0}.");
+        if (plan.Jobs.Length > MaxPlanned)
+            yield return OutOfRange("jobs", $"Plan at most {MaxPlanned} jobs.");
+        if (plan.Length > MaxStudyDuration)
+            yield return OutOfRange("jobs", $"A study has at most {MaxStudyDuration:#,0} characters. Plan fewer jobs.");
         else if (plan.Jobs.Select(job => CheckFiles(job.Terms, plan)).OfType<string>().FirstOrDefault() is { } mistake)
-            yield return OutOfRange("jobs", PeerText.Safe(mistake));
+            yield return OutOfRange("jobs", UntrustedText.Safe(mistake));
         var names = plan.Jobs.CountBy(job => job.Terms.Name, StringComparer.OrdinalIgnoreCase);
         if (names.FirstOrDefault(name => name.Value > 1).Key is { } twice)
             yield return new Fault(InputFaults.DuplicateName,
-                $"Two planned jobs have the name '{PeerText.Safe(twice)}'.", "study.jobs",
+                $"Two planned jobs have the name '{UntrustedText.Safe(twice)}'.", "study.jobs",
                 "Give each job its own name. Upper and lower case count as the same.");
     }
 
@@ -73,7 +73,7 @@ public static class StudyRules
         if (twin is null)
             return null;
         return new Fault(InputFaults.DuplicateName,
-            PeerText.Safe($"The name '{name}' differs from '{twin}' only in upper and lower case."), where,
+            UntrustedText.Safe($"The name '{name}' differs from '{twin}' only in upper and lower case."), where,
             "Choose another name.");
     }
 
@@ -90,23 +90,23 @@ public static class StudyRules
 
     private static IEnumerable<Fault> CheckUnseenJobs(StudyPlan plan)
     {
-        if (plan.Explore is { Jobs: < 0 or > MostJobs } or { Jobs: > 0, Analyses.IsEmpty: true }
+        if (plan.Explore is { Jobs: < 0 or > MaxJobs } or { Jobs: > 0, Analyses.IsEmpty: true }
             || !plan.Explore.Analyses.All(HospitalId.IsPlain))
-            yield return OutOfRange("explore", $"Name analyses, and up to {MostJobs} jobs.");
-        if (plan is { UnplannedJobs: < 0 or > MostJobs } or { UnplannedJobs: > 0, Budget: null })
-            yield return OutOfRange("privacy.unplanned-jobs", $"Give the study a budget, and up to {MostJobs} jobs.");
+            yield return OutOfRange("explore", $"Name analyses, and up to {MaxJobs} jobs.");
+        if (plan is { UnplannedJobs: < 0 or > MaxJobs } or { UnplannedJobs: > 0, Budget: null })
+            yield return OutOfRange("privacy.unplanned-jobs", $"Give the study a budget, and up to {MaxJobs} jobs.");
     }
 
     private static IEnumerable<Fault> CheckWords(StudyPlan plan)
     {
         var (controller, basis, permit, contact) = plan.Legal;
-        if (plan.Title.Length > LongestColumn)
-            yield return OutOfRange("title", $"Write at most {LongestColumn} characters.");
-        if (((string[])[controller, basis, permit, contact]).Any(text => text.Length > PeerText.Longest))
-            yield return OutOfRange("legal", $"Write at most {PeerText.Longest} characters in each text.");
+        if (plan.Title.Length > MaxColumnLength)
+            yield return OutOfRange("title", $"Write at most {MaxColumnLength} characters.");
+        if (((string[])[controller, basis, permit, contact]).Any(text => text.Length > UntrustedText.Longest))
+            yield return OutOfRange("legal", $"Write at most {UntrustedText.Longest} characters in each text.");
         var lacksReason = plan.Version > 1 && string.IsNullOrWhiteSpace(plan.Reason);
-        if (plan.Version < 1 || lacksReason || plan.Reason.Length > PeerText.Longest)
-            yield return OutOfRange("reason", $"Say in 1 to {PeerText.Longest} characters why the study changes.");
+        if (plan.Version < 1 || lacksReason || plan.Reason.Length > UntrustedText.Longest)
+            yield return OutOfRange("reason", $"Say in 1 to {UntrustedText.Longest} characters why the study changes.");
     }
 
     private static IEnumerable<Fault> CheckDefinitions(StudyPlan plan)
@@ -114,11 +114,11 @@ public static class StudyRules
         foreach (var (key, list) in new[] { ("variables", plan.Variables), ("populations", plan.Populations) })
         {
             var isTooLong =
-                list.Any(one => Math.Max(one.Name.Length, one.Label.Length + one.Unit.Length) > LongestColumn);
+                list.Any(one => Math.Max(one.Name.Length, one.Label.Length + one.Unit.Length) > MaxColumnLength);
             var names = list.Select(one => one.Name).Distinct(StringComparer.OrdinalIgnoreCase).Count();
-            if (list.Length > MostDefinitions || names < list.Length || isTooLong)
-                yield return OutOfRange(key, $"Define up to {MostDefinitions}, each with its own name. A name or a "
-                    + $"label has at most {LongestColumn} characters.");
+            if (list.Length > MaxDefinitions || names < list.Length || isTooLong)
+                yield return OutOfRange(key, $"Define up to {MaxDefinitions}, each with its own name. A name or a "
+                    + $"label has at most {MaxColumnLength} characters.");
         }
     }
 }

@@ -6,7 +6,7 @@ namespace FedActors.Protocol.Studies;
 public static class StudyVersions
 {
     /// <summary>The most versions of one study. A retraction can always follow.</summary>
-    public const int Most = 100;
+    public const int Max = 100;
 
     /// <summary>Why this version cannot follow; null if it can.</summary>
     /// <param name="known">At least one, oldest first.</param>
@@ -27,10 +27,11 @@ public static class StudyVersions
             return null;
         if (plan.Dataset != last.Dataset)
             return Refuse("dataset", "An amendment cannot change the dataset.", "Propose a new study.");
-        if (known.Count >= Most)
-            return Refuse("name", $"The study has {Most} versions already.", "Propose a new study.");
+        if (known.Count >= Max)
+            return Refuse("name", $"The study has {Max} versions already.", "Propose a new study.");
         if (FindDoubleName([.. known.Select(version => version.Plan), plan]) is { } name)
-            return Refuse("variables", PeerText.Safe($"'{name}' would be both a column and a variable of the study."),
+            return Refuse(
+                "variables", UntrustedText.Safe($"'{name}' would be both a column and a variable of the study."),
                 "A name keeps its meaning in all versions. Give the variable another name.");
         return FindRedefinition(known, plan, "variables", one => one.Variables)
             ?? FindRedefinition(known, plan, "populations", one => one.Populations);
@@ -66,12 +67,13 @@ public static class StudyVersions
 
     // A name that was removed keeps its meaning too, because earlier results use it.
     private static Fault? FindRedefinition(
-        IEnumerable<SignedStudy> known, StudyPlan plan, string key, Func<StudyPlan, IEnumerable<Definition>> list)
+        IEnumerable<SignedStudy> known, StudyPlan plan, string key, Func<StudyPlan, IEnumerable<NamedExpression>> list)
     {
         var earlier = known.SelectMany(version => list(version.Plan)).Distinct().ToList();
         if (list(plan).FirstOrDefault(one => one.Contradicts(earlier)) is not { Name: var name })
             return null;
-        return Refuse(PeerText.Safe($"{key}.{name}"), PeerText.Safe($"An earlier version defines '{name}' otherwise."),
+        return Refuse(
+            UntrustedText.Safe($"{key}.{name}"), UntrustedText.Safe($"An earlier version defines '{name}' otherwise."),
             "A name keeps its definition and its label. Give the new definition another name.");
     }
 

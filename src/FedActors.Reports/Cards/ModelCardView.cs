@@ -30,7 +30,7 @@ public sealed record ModelCardView(ReportView Report)
     /// <param name="trained">Has a model.</param>
     public static ModelCardView Collect(
         StudyPlan study, JobResult trained, IEnumerable<JobResult> results, bool isSimulation) =>
-        new(new ReportView(trained, DataStory.None) { IsSimulation = isSimulation })
+        new(new ReportView(trained, DataDescription.None) { IsSimulation = isSimulation })
         {
             Study = study,
             LaterTests = [.. results.Where(result => result.TestedModel == trained.ModelSha256)],

@@ -50,7 +50,7 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     {
         var hasCases = predictions.Truth.Rows > 0;
         var figures = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
-        var all = Metrics.AddOwn(figures, predictions.Own, fewestPatients: 1);
+        var all = Metrics.AddOwn(figures, predictions.Own, minPatients: 1);
         return all is null ? null : all as ComparedMetrics ?? new ComparedMetrics(all);
     }
 
@@ -62,11 +62,11 @@ public sealed record ComparedMetrics : EvaluatedMetrics
 /// <summary>The models that hospitals train alone, and the mean of those that could be made.</summary>
 public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedMetrics> ByHospital)
 {
-    private const int LongestList = 10;
+    private const int MaxListLength = 10;
 
     /// <summary>Whether a table shows only the worst hospital, the mean and the best hospital.</summary>
     [JsonIgnore]
-    public bool HasMany => ByHospital.Length > LongestList;
+    public bool HasMany => ByHospital.Length > MaxListLength;
 
     /// <summary>The number of hospitals that have no model, and so are not in the mean.</summary>
     [JsonIgnore]

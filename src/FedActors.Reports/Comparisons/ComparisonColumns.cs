@@ -12,7 +12,7 @@ public static class ComparisonColumns
     /// </summary>
     /// <param name="federated">Decides which metrics there are.</param>
     public static ImmutableArray<(string Name, int? OutOf, Func<Metrics, string> Text)> Of(
-        Metrics federated, CaseWords words, HeldOutSummary test)
+        Metrics federated, CaseNouns words, HeldOutSummary test)
     {
         if (federated.Missed is null)
             return [.. MetricsOf(federated).Select(ColumnOf)];

@@ -11,7 +11,7 @@ namespace FedActors.Reports.Comparisons;
 /// </summary>
 public sealed class ImageGallery
 {
-    private const int Most = 4;
+    private const int Max = 4;
 
     private readonly Predictions _answers;
     private readonly ImmutableArray<string> _classes;
@@ -29,19 +29,20 @@ public sealed class ImageGallery
         _threshold = threshold;
         if (answers.Truth.Kind is not (OutcomeKind.Binary or OutcomeKind.Class))
             return;
-        var byDoubt = Enumerable.Range(0, answers.Truth.Rows).OrderBy(row => AnswerOf(row).Sureness).ToList();
-        var isRight = byDoubt.Skip(Most).Reverse().ToLookup(row => AnswerOf(row).Class == answers.Truth.Labels[row]);
+        var byUncertainty = Enumerable.Range(0, answers.Truth.Rows).OrderBy(row => AnswerOf(row).Sureness).ToList();
+        var isRight = byUncertainty.Skip(Max).Reverse()
+            .ToLookup(row => AnswerOf(row).Class == answers.Truth.Labels[row]);
         _groups =
         [
             ("The surest right answers", Surest(isRight[true])), ("The surest wrong answers", Surest(isRight[false])),
-            ("The least sure answers", [.. byDoubt.Take(Most)]),
+            ("The least sure answers", [.. byUncertainty.Take(Max)]),
         ];
 
         // Takes rows from each predicted class in turn.
         int[] Surest(IEnumerable<int> rows) =>
         [
-            .. rows.GroupBy(row => AnswerOf(row).Class).SelectMany(same => same.Take(Most).Index())
-                .OrderBy(one => one.Index).Select(one => one.Item).Take(Most)
+            .. rows.GroupBy(row => AnswerOf(row).Class).SelectMany(same => same.Take(Max).Index())
+                .OrderBy(one => one.Index).Select(one => one.Item).Take(Max)
                 .OrderByDescending(row => AnswerOf(row).Class),
         ];
     }
@@ -92,4 +93,4 @@ public sealed class ImageGallery
 }
 
 /// <summary>How a federation's model does on one hospital's own images.</summary>
-public sealed record OwnImages(string Job, string Target, ComparedMetrics Metrics, ImageGallery Images);
+public sealed record LocalImageEvaluation(string Job, string Target, ComparedMetrics Metrics, ImageGallery Images);

@@ -52,7 +52,8 @@ public sealed record RoundLine(
     /// with noise.</summary>
     public int Shortened { get; init; }
 
-    /// <summary>How many hospitals failed to train: weights or loss were not finite. Not counted with noise.</summary>
+    /// <summary>How many hospitals failed to train: weights or loss were not finite. Not counted with differential
+    /// privacy.</summary>
     public int Failed { get; init; }
 }
 

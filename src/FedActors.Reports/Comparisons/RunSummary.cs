@@ -85,12 +85,12 @@ public sealed record RunSummary(
     /// <summary>The test at each hospital of models that were trained without it; null if nobody asked.</summary>
     public IReadOnlyList<UnseenHospital>? Unseen { get; init; }
 
-    /// <summary>The model that the hospitals would train together without noise. Null unless the job has noise, and
-    /// the run has a comparison.</summary>
+    /// <summary>The model that the hospitals would train together without differential privacy. Null unless the job has
+    /// noise, and the run has a comparison.</summary>
     public ComparedMetrics? WithoutNoise { get; init; }
 
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
-    public string HeldOutText(CaseWords words) => Patients.HeldOut switch
+    public string HeldOutText(CaseNouns words) => Patients.HeldOut switch
     {
         0 => $"{Test.N:#,0} training records",
         var patients when patients == Test.N => $"{Test.N:#,0} held-out {words.Case}",
@@ -205,7 +205,7 @@ public sealed record PrivacySummary(
         yield return "The choice of settings: epsilon does not include a search for settings on patient data.";
     }
 
-    /// <summary>For a job without noise: there is no bound, and all numbers are 0.</summary>
+    /// <summary>For a job without differential privacy: there is no bound, and all numbers are 0.</summary>
     public static PrivacySummary None(IEnumerable<string> hospitals) =>
         new(Off, 0, 0, 0, [.. hospitals.Select(hospital => new HospitalPrivacy(hospital, 0, 0, 0))]);
 }
@@ -232,7 +232,7 @@ public sealed record HeldOutSummary(int N, int Positives)
 {
     /// <summary>The numbers of positive and other cases, in brackets; empty unless cases are positive or
     /// negative.</summary>
-    public string Shares(OutcomeKind outcome, CaseWords words) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
+    public string Shares(OutcomeKind outcome, CaseNouns words) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
         ? $" ({Positives:#,0} {words.Plural}, {N - Positives:#,0} others)"
         : "";
 }

@@ -21,7 +21,7 @@ public static class TrainingTables
             var name = isHeldOut ? "Tested patients (held out)" : "Tested patients (also trained on)";
             metrics = metrics with { Rows = [[name, result.WriteTested()], .. metrics.Rows] };
         }
-        return [metrics, .. EvaluationTables.List(result, CaseWords.Choose(DataStory.None, model, result.Label))];
+        return [metrics, .. EvaluationTables.List(result, CaseNouns.Choose(DataDescription.None, model, result.Label))];
     }
 
     /// <summary>Each model of a simulation, with its metrics on the same patients.</summary>

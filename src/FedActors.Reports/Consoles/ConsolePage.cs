@@ -10,7 +10,7 @@ public abstract class ConsolePage<TView> : ComponentBase
     public TView View { get; set; } = default!;
 
     [CascadingParameter]
-    public Frame Frame { get; set; } = null!;
+    public PageFrame Frame { get; set; } = null!;
 
     protected static string Join<T>(IEnumerable<T> items) => string.Join(", ", items);
 

@@ -20,19 +20,19 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
 
     private List<BegunJob> Others => [.. history.Begun.ExceptBy(chapters.Select(one => one.Run), job => job.Name)];
 
-    public Passage Tell() => new(Heading,
+    public PageSection Tell() => new(Heading,
     [
         .. ListGaps(), $"{CountResults()} {CountOthers()}", .. history.Versions.Select(DescribeVersion), DescribeData(),
         "The researchers or the hospitals have signed these facts. The supplement says which, and defines the marks.",
     ]);
 
     /// <summary>What the marks mean, and who has signed what.</summary>
-    public Passage Explain()
+    public PageSection Explain()
     {
-        var days = history.Diaries.GroupBy(diary => diary.Value.Today, diary => diary.Key)
+        var days = history.Timelines.GroupBy(timeline => timeline.Value.Today, diary => diary.Key)
             .Select(same => $" {ResultText.Enumerate(same)} signed on {Write(same.Key)}.");
         var newest = history.Versions[^1];
-        return new Passage("What the history rests on",
+        return new PageSection("What the history rests on",
         [
             Definitions,
             "A researcher has signed each version with its reason. Each hospital signs when it has received and "
@@ -49,9 +49,9 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
     /// <summary>The mark of a planned job, with its date.</summary>
     public string Mark(Chapter chapter)
     {
-        var standing = history.Judge(chapter);
-        var mark = $"{standing}";
-        if (standing == ResultStanding.Amended)
+        var status = history.Judge(chapter);
+        var mark = $"{status}";
+        if (status == Prespecification.Amended)
         {
             var version = history.ListWithSources(chapter.Job).Max(history.FindLastChange);
             mark += $" in version {version}, {PlaceAmongJobs(version)}";
@@ -93,8 +93,8 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
     private static string NameKind(BegunJob job) => job switch
     {
         { IsPlanned: true } => "Planned, since replaced or removed",
-        { IsApprovedByName: true } => $"{ResultStanding.Exploring}, approved by name",
-        _ => $"{ResultStanding.Exploring}",
+        { IsApprovedByName: true } => $"{Prespecification.Exploring}, approved by name",
+        _ => $"{Prespecification.Exploring}",
     };
 
     private static IEnumerable<string> Say<T>(string verb, IEnumerable<T> items) =>
@@ -137,19 +137,19 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
         ? $"after {ResultText.Plural(jobs, "job")} had read patients"
         : "before any job had read patients";
 
-    private string DescribeVersion(SignedStudy version, int place)
+    private string DescribeVersion(SignedStudy version, int index)
     {
         var plan = version.Plan;
         var day = history.FindDay(version) is { } received ? $"on {Write(received)}" : "on an unknown day";
         var opening = $"Version {plan.Version} by {version.Author} reached the hospitals {day}";
-        List<string> sentences = place == 0
+        List<string> sentences = index == 0
             ? [$"{opening}.", $"It planned {ResultText.Plural(plan.Jobs.Length, "job")}."]
             : [
                 $"{opening}, {PlaceAmongJobs(plan.Version)}.", $"Reason: “{plan.Reason.TrimEnd('.')}”.",
-                .. ListChanges(history.Versions[place - 1].Plan, plan),
+                .. ListChanges(history.Versions[index - 1].Plan, plan),
             ];
-        var approvals = history.Diaries
-            .Select(diary => diary.Value.Approvals.FirstOrDefault(approval => approval.Version == plan.Version))
+        var approvals = history.Timelines
+            .Select(timeline => timeline.Value.Approvals.FirstOrDefault(approval => approval.Version == plan.Version))
             .OfType<GivenApproval>().ToList();
         if (approvals.Count > 0)
             sentences.Add($"By {Write(approvals.Max(approval => approval.Day))}, {approvals.Count} of "
@@ -179,11 +179,11 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
     private string DescribeData()
     {
         var corrections = new List<string>();
-        foreach (var (hospital, diary) in history.Diaries)
+        foreach (var (hospital, timeline) in history.Timelines)
         {
-            foreach (var snapshot in diary.ListSnapshots().Where(snapshot => snapshot.Number > 1))
+            foreach (var snapshot in timeline.ListSnapshots().Where(snapshot => snapshot.Number > 1))
             {
-                var before = diary.Jobs.Count(job => job.Snapshot < snapshot.Number);
+                var before = timeline.Jobs.Count(job => job.Snapshot < snapshot.Number);
                 corrections.Add($"{hospital} replaced its data on {Write(snapshot.Taken)} (snapshot "
                     + $"{snapshot.Number}), after {ResultText.Plural(before, "job")} had read them.");
             }

@@ -5,7 +5,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Reports.Manuscripts;
 
 /// <summary>Whether a question was asked before the study's first result.</summary>
-public enum ResultStanding
+public enum Prespecification
 {
     /// <summary>Version 1 plans the job, and no amendment has changed its settings or its hospitals.</summary>
     Prespecified,
@@ -23,10 +23,10 @@ public enum ResultStanding
 /// <summary>A study's past, as its researchers and hospitals have signed it. It holds nothing that only the hub says.
 /// </summary>
 /// <param name="versions">Oldest first.</param>
-/// <param name="diaries">The hub can withhold each of them, or bring an older one.</param>
+/// <param name="timelines">The hub can withhold each of them, or bring an older one.</param>
 /// <param name="identify">Gives two planned jobs the same digest if they ask the same.</param>
 public sealed class StudyHistory(
-    ImmutableArray<SignedStudy> versions, IReadOnlyDictionary<HospitalId, StudyDiary> diaries,
+    ImmutableArray<SignedStudy> versions, IReadOnlyDictionary<HospitalId, StudyTimeline> timelines,
     Func<CompiledJob, StudyPlan, Digest> identify)
 {
     public ImmutableArray<SignedStudy> Versions => versions;
@@ -34,7 +34,8 @@ public sealed class StudyHistory(
     public StudyPlan Plan => versions[^1].Plan;
 
     /// <summary>By the hospitals' names.</summary>
-    public IEnumerable<KeyValuePair<HospitalId, StudyDiary>> Diaries => diaries.OrderBy(diary => diary.Key);
+    public IEnumerable<KeyValuePair<HospitalId, StudyTimeline>> Timelines =>
+        timelines.OrderBy(timeline => timeline.Key);
 
     /// <summary>The jobs that researchers have signed, as STUDY.JOB. Not all of them have begun.</summary>
     public ImmutableArray<string> Submitted { get; init; } = [];
@@ -43,38 +44,38 @@ public sealed class StudyHistory(
     /// its day far.</summary>
     public ImmutableArray<BegunJob> Begun { get; } =
     [
-        .. diaries.OrderBy(diary => diary.Key).SelectMany(diary => diary.Value.Jobs.DistinctBy(job => job.Name))
+        .. timelines.OrderBy(timeline => timeline.Key).SelectMany(diary => diary.Value.Jobs.DistinctBy(job => job.Name))
             .GroupBy(job => job.Name, (_, same) => Reconcile([.. same]))
             .OrderBy(job => job.Version).ThenBy(job => job.Day),
     ];
 
-    /// <summary>Whether a hospital has signed a diary, and no version is missing. Otherwise the hub could drop version
-    /// 1, and so turn an amended job into a prespecified one.</summary>
+    /// <summary>Whether a hospital has signed a timeline, and no version is missing. Otherwise the hub could drop
+    /// version 1, and so turn an amended job into a prespecified one.</summary>
     public bool HasAllVersions
     {
         get
         {
-            var received = diaries.Values.SelectMany(diary => diary.Versions).Select(version => version.Hash);
+            var received = timelines.Values.SelectMany(timeline => timeline.Versions).Select(version => version.Hash);
             var lacksOne = received.Except(versions.Select(version => version.Hash)).Any();
-            return diaries.Count > 0 && !lacksOne && Plan.Version == versions.Length;
+            return timelines.Count > 0 && !lacksOne && Plan.Version == versions.Length;
         }
     }
 
     /// <summary>A job stands no better than the job whose model it takes.</summary>
     /// <param name="job">The name of a planned job.</param>
-    public ResultStanding Judge(string job)
+    public Prespecification Judge(string job)
     {
         if (!HasAllVersions)
-            return ResultStanding.Unconfirmed;
+            return Prespecification.Unconfirmed;
         if (FindUnplannedSource(job) is not null)
-            return ResultStanding.Exploring;
-        return ListWithSources(job).Max(FindLastChange) == 1 ? ResultStanding.Prespecified : ResultStanding.Amended;
+            return Prespecification.Exploring;
+        return ListWithSources(job).Max(FindLastChange) == 1 ? Prespecification.Prespecified : Prespecification.Amended;
     }
 
     /// <summary>As <see cref="Judge(string)"/>. But a run that was planned only after it had begun stays exploring.
     /// </summary>
-    public ResultStanding Judge(Chapter chapter) =>
-        HasAllVersions && RanUnplanned(chapter) ? ResultStanding.Exploring : Judge(chapter.Job);
+    public Prespecification Judge(Chapter chapter) =>
+        HasAllVersions && RanUnplanned(chapter) ? Prespecification.Exploring : Judge(chapter.Job);
 
     /// <summary>Whether the reported run began before the study planned it.</summary>
     public bool RanUnplanned(Chapter chapter) => Begun.Any(job => job.Name == chapter.Run && !job.IsPlanned);
@@ -96,10 +97,10 @@ public sealed class StudyHistory(
     /// <summary>The number of the version since which a planned job has asked what it asks now.</summary>
     public int FindLastChange(string job)
     {
-        var place = versions.Length - 1;
-        while (place > 0 && Keeps(versions[place - 1].Plan, versions[place].Plan, job))
-            place--;
-        return versions[place].Plan.Version;
+        var index = versions.Length - 1;
+        while (index > 0 && Keeps(versions[index - 1].Plan, versions[index].Plan, job))
+            index--;
+        return versions[index].Plan.Version;
     }
 
     /// <summary>Whether both versions plan this job with the same settings.</summary>
@@ -116,7 +117,8 @@ public sealed class StudyHistory(
     /// <summary>The day on which a version has reached the hospitals; null if none has signed one.</summary>
     public DateOnly? FindDay(SignedStudy version)
     {
-        var days = diaries.Values.SelectMany(diary => diary.Versions.Where(one => one.Hash == version.Hash).Take(1))
+        var days =
+            timelines.Values.SelectMany(timeline => timeline.Versions.Where(one => one.Hash == version.Hash).Take(1))
             .Select(received => received.Day).ToList();
         return days.Count == 0 ? null : FindMedian(days);
     }
@@ -125,18 +127,18 @@ public sealed class StudyHistory(
     /// <param name="run">STUDY.JOB.</param>
     public List<HospitalId> ListCorrected(string run) =>
     [
-        .. Diaries.Where(diary => diary.Value.Jobs.Any(job => job.Name == run && job.Snapshot > 1))
+        .. Timelines.Where(timeline => timeline.Value.Jobs.Any(job => job.Name == run && job.Snapshot > 1))
             .Select(diary => diary.Key),
     ];
 
-    /// <summary>The hospitals without a diary, and those whose diary lacks a result that names them.</summary>
+    /// <summary>The hospitals without a timeline, and those whose timeline lacks a result that names them.</summary>
     public List<HospitalId> ListUnheard(IEnumerable<Chapter> chapters)
     {
         var done = chapters.Where(chapter => chapter.Result is not null).ToList();
         return [.. Plan.Hospitals.Where(hospital => !IsHeard(hospital))];
 
-        bool IsHeard(HospitalId hospital) => diaries.TryGetValue(hospital, out var diary)
-            && done.TrueForAll(one => diary.HasBegun(one.Run) || !one.Result!.Hospitals.Contains($"{hospital}"));
+        bool IsHeard(HospitalId hospital) => timelines.TryGetValue(hospital, out var timeline)
+            && done.TrueForAll(one => timeline.HasBegun(one.Run) || !one.Result!.Hospitals.Contains($"{hospital}"));
     }
 
     private static DateOnly FindMedian(List<DateOnly> days) => days.Order().ElementAt(days.Count / 2);

@@ -45,9 +45,9 @@ public sealed class StudyPaper
     {
         Title = plan.Title.Length > 0 ? plan.Title : plan.Name;
         Purpose = plan.Purpose;
-        About = new Passage("About this report", DescribeReport(plan));
+        About = new PageSection("About this report", DescribeReport(plan));
         var told = history is null ? null : new HistoryText(history, chapters);
-        History = told?.Tell() ?? new Passage(HistoryText.Heading,
+        History = told?.Tell() ?? new PageSection(HistoryText.Heading,
             [
                 "This is a simulation: all hospitals ran on one computer. It has no signed record, so no result counts "
                     + "as prespecified, amended or exploring.",
@@ -74,10 +74,10 @@ public sealed class StudyPaper
 
     public string Purpose { get; }
 
-    public Passage History { get; }
+    public PageSection History { get; }
 
     /// <summary>What holds for the whole study.</summary>
-    public Passage About { get; }
+    public PageSection About { get; }
 
     /// <summary>Whom each job has analysed; null if no job has counted its patients.</summary>
     public TextTable? Flow { get; }
@@ -85,7 +85,7 @@ public sealed class StudyPaper
     public ImmutableArray<PaperSection> Results { get; private set; } = [];
 
     /// <summary>Begins the supplement. Null for a simulation.</summary>
-    public Passage? Evidence { get; }
+    public PageSection? Evidence { get; }
 
     /// <summary>For the supplement. Null if the study has run no other job.</summary>
     public TextTable? OtherJobs { get; }
@@ -113,7 +113,7 @@ public sealed class StudyPaper
     {
         if (test.TestedModel is not { } model || earlier.Find(one => one.Result.ModelSha256 == model) is not { } source)
             return null;
-        return $"This job tests the model of Table {source.Table}. {LaterTest.Judge(source.Result, test)}";
+        return $"This job tests the model of Table {source.Table}. {ExternalValidationCheck.Judge(source.Result, test)}";
     }
 
     private void AddFailure(Chapter chapter, string mark)

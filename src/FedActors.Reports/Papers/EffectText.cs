@@ -77,8 +77,10 @@ internal static class EffectText
     {
         if (ratio is not (> 1e-4 and < 1e4))
             return ResultText.Short(ratio);
-        var usual = ratio < 0.1 ? 1 - Math.Floor(Math.Log10(ratio)) : 2 - Math.Max(0, Math.Floor(Math.Log10(ratio)));
+        var defaultValue = ratio < 0.1
+            ? 1 - Math.Floor(Math.Log10(ratio))
+            : 2 - Math.Max(0, Math.Floor(Math.Log10(ratio)));
         var needed = width > 1e-9 ? Math.Ceiling(-Math.Log10(ratio * width / 4)) : 0;
-        return ResultText.Fixed(ratio, (int)Math.Max(0, Math.Max(usual, needed)));
+        return ResultText.Fixed(ratio, (int)Math.Max(0, Math.Max(defaultValue, needed)));
     }
 }

@@ -16,7 +16,7 @@ internal static class EvaluationFigures
     private static readonly (string Risk, string Style)[] Thirds =
         [("low", "low"), ("middle", "middle-risk"), ("high", "high")];
 
-    public static IEnumerable<Figure> List(JobResult result, ModelFacts? model = null)
+    public static IEnumerable<Figure> List(JobResult result, ModelMetadata? model = null)
     {
         Figure?[] figures =
             [DrawRoc(result), DrawCalibration(result), DrawNetBenefit(result), DrawRiskGroups(result, model)];
@@ -87,7 +87,7 @@ internal static class EvaluationFigures
             + "both treating all and treating nobody (dashed).", x, y, lines);
     }
 
-    private static Chart? DrawRiskGroups(JobResult result, ModelFacts? model)
+    private static Chart? DrawRiskGroups(JobResult result, ModelMetadata? model)
     {
         var groups = Thirds
             .Select(third => new RiskGroup(third.Risk, third.Style, RiskGroupPoint.GetCurve(third.Risk).Read(result)))

@@ -7,7 +7,7 @@ namespace FedActors.Reports.Papers;
 /// <summary>The tables of an evaluation beside its metrics.</summary>
 internal static class EvaluationTables
 {
-    public static IEnumerable<TextTable> List(JobResult result, CaseWords words)
+    public static IEnumerable<TextTable> List(JobResult result, CaseNouns words)
     {
         TextTable[] tables = [WriteThresholds(result, words), WriteLabels(result), WriteConfusion(result)];
         // A validation shows its risks among its main tables.
@@ -37,7 +37,7 @@ internal static class EvaluationTables
         static string WritePercent(double risk) => ResultText.Fixed(100 * risk, 1);
     }
 
-    private static TextTable WriteThresholds(JobResult result, CaseWords words)
+    private static TextTable WriteThresholds(JobResult result, CaseNouns words)
     {
         var rows = ThresholdRow.Table.Read(result).Select(string[] (row) =>
         [

@@ -50,7 +50,7 @@ public sealed record ForestRow(string Label, double Value, Interval Ends, string
 /// <summary>Chooses the figures of a result from its terms, tables and curves.</summary>
 public static class Figures
 {
-    private const int MostForests = 20, MostRows = 60, MostBands = 3;
+    private const int MaxForests = 20, MaxRows = 60, MaxBands = 3;
 
     // They have no common divisor, so 24 groups get different lines.
     private const int Styles = 8, Dashes = 3;
@@ -108,7 +108,7 @@ public static class Figures
     private static Forest? DrawTerms(JobResult result)
     {
         var terms = result.ListSlopes().Where(term => term.Low is not null).ToList();
-        if (result.Formula is null || terms.Count is 0 or > MostRows
+        if (result.Formula is null || terms.Count is 0 or > MaxRows
             || (terms.Count == 1 && result.Effects is not null))
             return null;
         var caption = $"The model of “{result.FindRole(ResultRoles.Outcome)}”, with 95 % intervals.";
@@ -123,7 +123,7 @@ public static class Figures
     {
         var byTerm = HospitalEstimateRow.Table.Read(result).ToLookup(row => row.Term);
         var summaries = HeterogeneityRow.Table.Read(result).Where(row => row.Hospitals > 0);
-        foreach (var (k, pooled) in summaries.Take(MostForests).Index())
+        foreach (var (k, pooled) in summaries.Take(MaxForests).Index())
         {
             var rows = byTerm[pooled.Term]
                 .Select(row => CreateRow(result, row.Hospital, row.Estimate, row.Low, row.High));
@@ -172,7 +172,7 @@ public static class Figures
         var atRisk = curves.DistinctBy(curve => curve.Group).Select(curve => new RiskLine(
             NameStyle(result, curves, curve), time => curve.WriteRemaining(result, time), result.Label(curve.Group)));
         // Many bands would hide the lines.
-        var hasBands = curves.Count <= MostBands;
+        var hasBands = curves.Count <= MaxBands;
         var bands = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
         // A curve that skips events would lie too high between its points if it were drawn in steps.
         var isStep = result.MinimumCount <= 1 && result.Privacy.Epsilon is null;

@@ -12,7 +12,7 @@ namespace FedActors.Reports.Papers;
 public static class Headline
 {
     // More groups do not fit into a sentence.
-    private const int MostGroups = 4;
+    private const int MaxGroups = 4;
 
     /// <summary>Null if the result has no such figure.</summary>
     public static string? Write(JobResult result)
@@ -39,7 +39,7 @@ public static class Headline
 
     /// <summary>As <see cref="CountPatients"/>. If the result describes its patients, the sentence also has their
     /// records and groups, in the job's own words.</summary>
-    public static string DescribePatients(JobResult result, DataStory story)
+    public static string DescribePatients(JobResult result, DataDescription description)
     {
         if (result.Description is null)
             return CountPatients(result);
@@ -47,8 +47,8 @@ public static class Headline
         var count = $"{shown.Patients:#,0}";
         var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
-        var cases = CaseWords.Choose(story, model: null, result.Label).Case;
-        return $"{count} {cases}{records} of {hospitals}{DescribeGroups(result, shown, story)}.";
+        var cases = CaseNouns.Choose(description, model: null, result.Label).Case;
+        return $"{count} {cases}{records} of {hospitals}{DescribeGroups(result, shown, description)}.";
     }
 
     /// <summary>Whom the job's filter selects, as a sentence; empty without a filter.</summary>
@@ -56,7 +56,7 @@ public static class Headline
         result.FindRole(ResultRoles.Population) is { Length: > 0 } label ? $"Population: {label}."
         : result.Where is { } filter ? $"Only patients with {filter}." : "";
 
-    private static string DescribeGroups(JobResult result, PatientStatistics shown, DataStory story)
+    private static string DescribeGroups(JobResult result, PatientStatistics shown, DataDescription description)
     {
         if (shown.Groups.IsEmpty || (shown.Positives is not null && shown.Groups.Any(one => one.Patients < 0)))
             return "";
@@ -67,8 +67,8 @@ public static class Headline
         var cases = result.WriteRounded(positives);
         var others = result.WriteRounded(negatives);
         var share = ResultText.Percent((double)positives / (positives + negatives));
-        if (story.Plural.Length > 0)
-            return $": {cases} {story.Plural} ({share}) and {others} others";
+        if (description.Plural.Length > 0)
+            return $": {cases} {description.Plural} ({share}) and {others} others";
         return $": {cases} with “{target}” ({share}) and {others} without";
     }
 
@@ -92,7 +92,7 @@ public static class Headline
         var test = result.Tests?.FirstOrDefault() is { P: >= 0 and var p } && all.Count == curves.Count
             ? $"Log-rank p {(p < 0.001 ? "" : "= ")}{ResultText.Chance(p)}"
             : null;
-        if (curves.Count is 0 or > MostGroups)
+        if (curves.Count is 0 or > MaxGroups)
             return test;
         var last = curves.Min(curve => curve.Points.Length) - 1;
         var shares =

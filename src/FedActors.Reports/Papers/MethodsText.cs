@@ -13,8 +13,8 @@ public static class MethodsText
     public static string DescribeFederation(JobResult result) =>
         string.Join(' ', ListProtections(result).Append(NameSoftware()));
 
-    /// <summary>The sentences that follow from a result's own record. An analysis with noise describes that itself.
-    /// </summary>
+    /// <summary>The sentences that follow from a result's own record. An analysis with differential privacy describes
+    /// that itself.</summary>
     internal static IEnumerable<string> ListProtections(JobResult result)
     {
         yield return $"The hospitals that took part were {string.Join(", ", result.Hospitals)}.";

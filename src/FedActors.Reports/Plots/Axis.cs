@@ -38,18 +38,18 @@ public sealed record Axis(
     }
 
     /// <summary>With room for all finite values.</summary>
-    /// <param name="least">No value can be smaller.</param>
-    /// <param name="most">No value can be larger.</param>
+    /// <param name="min">No value can be smaller.</param>
+    /// <param name="max">No value can be larger.</param>
     public static Axis Around(
-        string name, IEnumerable<double> values, double least = double.NegativeInfinity,
-        double most = double.PositiveInfinity, int ticks = 4, bool isShare = false)
+        string name, IEnumerable<double> values, double min = double.NegativeInfinity,
+        double max = double.PositiveInfinity, int ticks = 4, bool isShare = false)
     {
         var finite = values.Where(double.IsFinite).DefaultIfEmpty(0).ToList();
         var low = finite.Min();
         var high = finite.Max();
         var room = high > low ? 0.05 * (high - low) : 0.05 * Math.Max(Math.Abs(high), 0.1);
-        low = Math.Max(least, low - room);
-        high = Math.Min(most, high + room);
+        low = Math.Max(min, low - room);
+        high = Math.Min(max, high + room);
         return Between(name, low, high > low ? high : low + room, ticks, isShare);
     }
 

@@ -22,8 +22,8 @@ public sealed record InputEffect(JobResult.Term Term, string Name, string Per, d
         var effects = new List<InputEffect>();
         foreach (var (k, term) in terms.Index())
         {
-            var place = k % inputs.Length;
-            var effect = Describe(term, design, design.Matrix.Design.Columns[place], inputs[place]);
+            var index = k % inputs.Length;
+            var effect = Describe(term, design, design.Matrix.Design.Columns[index], inputs[index]);
             if (design.Target.Classes is [_, .. var compared])
                 effect = effect with { Name = $"{compared[k / inputs.Length]}: {effect.Name}" };
             effects.Add(effect);

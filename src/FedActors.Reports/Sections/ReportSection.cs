@@ -14,7 +14,7 @@ namespace FedActors.Reports.Sections;
 public abstract class ReportSection : ComponentBase
 {
     /// <summary>Nobody reads a longer list.</summary>
-    protected const int LongestList = 20;
+    protected const int MaxListLength = 20;
 
     [Parameter]
     [EditorRequired]
@@ -25,10 +25,10 @@ public abstract class ReportSection : ComponentBase
     /// <summary>Null unless a simulation has trained a model.</summary>
     protected RunSummary? Summary => View.Comparison?.Summary;
 
-    protected CaseWords Words => field ??= CaseWords.Choose(View.Story, View.Model, Result.Label);
+    protected CaseNouns Words => field ??= CaseNouns.Choose(View.Story, View.Model, Result.Label);
 
     /// <summary>Only for the sections that need a <see cref="ReportView.Model"/>.</summary>
-    protected ModelFacts Model => View.Model!;
+    protected ModelMetadata Model => View.Model!;
 
     protected ModelDesign Design => Model.Design;
 

@@ -9,10 +9,10 @@ namespace FedActors.Reports.Sections;
 
 /// <summary>Everything that the report of a job shows.</summary>
 /// <param name="Story">The job's own words. A hub does not know them.</param>
-public sealed record ReportView(JobResult Result, DataStory Story)
+public sealed record ReportView(JobResult Result, DataDescription Story)
 {
     /// <summary>The model that the job has trained; null if it has none.</summary>
-    public ModelFacts? Model { get; init; } = Result.ModelFacts;
+    public ModelMetadata? Model { get; init; } = Result.ModelFacts;
 
     /// <summary>Whether all hospitals ran on this computer.</summary>
     public bool IsSimulation { get; init; }

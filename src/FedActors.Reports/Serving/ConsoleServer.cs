@@ -25,21 +25,21 @@ public sealed class ConsoleServer : IAsyncDisposable
     private const string Policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; "
         + "form-action 'self'; base-uri 'self'; frame-ancestors 'none'";
 
-    private const int LongestForm = 16 << 10;
+    private const int MaxFormLength = 16 << 10;
 
     private readonly WebApplication _app;
-    private readonly ConsoleDoor _door;
+    private readonly ConsoleLogin _login;
 
-    private ConsoleServer(IConsole console, ConsoleDoor door, TimeProvider clock)
+    private ConsoleServer(IConsole console, ConsoleLogin login, TimeProvider clock)
     {
-        _door = door;
+        _login = login;
         // This builder reads no file and no environment variable, and it logs nothing.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxRequestBodySize = LongestForm;
-            door.Listen(kestrel);
+            kestrel.Limits.MaxRequestBodySize = MaxFormLength;
+            login.Listen(kestrel);
         });
         AddServices(builder.Services.AddSingleton(console).AddSingleton(clock));
         _app = builder.Build();
@@ -47,17 +47,17 @@ public sealed class ConsoleServer : IAsyncDisposable
         MapAsset("/style.css", "text/css", EmbeddedFiles.Read("report.css") + EmbeddedFiles.Read("console.css"));
         MapAsset("/live.js", "text/javascript", EmbeddedFiles.Read("live.js"));
         _app.MapPost("/logout", LogOutAsync);
-        door.MapLogin(_app);
+        login.MapLogin(_app);
         console.MapPages(_app);
     }
 
     /// <summary>The address of the first page, on loopback.</summary>
-    public Uri Address => new($"{_app.Urls.First()}{_door.Root}/");
+    public Uri Address => new($"{_app.Urls.First()}{_login.Root}/");
 
     /// <exception cref="FaultException">FA-8300: the server cannot listen.</exception>
-    public static async Task<ConsoleServer> StartAsync(IConsole console, ConsoleDoor door, TimeProvider clock)
+    public static async Task<ConsoleServer> StartAsync(IConsole console, ConsoleLogin login, TimeProvider clock)
     {
-        var server = new ConsoleServer(console, door, clock);
+        var server = new ConsoleServer(console, login, clock);
         try
         {
             await server._app.StartAsync();
@@ -96,12 +96,12 @@ public sealed class ConsoleServer : IAsyncDisposable
         var login = services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie(session =>
         {
             session.Cookie.Name = "fedactors-session";
-            session.Events = new Sessions();
-            session.ExpireTimeSpan = _door.Session;
+            session.Events = new LoginSessions();
+            session.ExpireTimeSpan = _login.Session;
             // A page that refreshes itself must not keep its session alive.
             session.SlidingExpiration = false;
         });
-        _door.AddLogin(login);
+        _login.AddLogin(login);
     }
 
     private void MapAsset(string path, string type, string text) =>
@@ -115,13 +115,13 @@ public sealed class ConsoleServer : IAsyncDisposable
         headers.CacheControl = "no-store";
         headers["Referrer-Policy"] = "no-referrer";
         var request = context.Request;
-        if (!_door.AcceptsHost(request.Host.Host) || !request.Path.StartsWithSegments(_door.Root, out var rest))
+        if (!_login.AcceptsHost(request.Host.Host) || !request.Path.StartsWithSegments(_login.Root, out var rest))
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
-            await context.Response.WriteAsync($"{Visit.UnknownPage}\n");
+            await context.Response.WriteAsync($"{ConsoleRequest.UnknownPage}\n");
             return;
         }
-        request.PathBase = _door.Root;
+        request.PathBase = _login.Root;
         request.Path = rest;
         try
         {
@@ -129,12 +129,12 @@ public sealed class ConsoleServer : IAsyncDisposable
         }
         catch (FaultException refused)
         {
-            await new Visit(context).ExplainAsync(refused);
+            await new ConsoleRequest(context).ExplainAsync(refused);
         }
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             // The exception's message could quote data.
-            await new Visit(context).ExplainAsync(new FaultException(new Fault(OwnFaults.Unexpected,
+            await new ConsoleRequest(context).ExplainAsync(new FaultException(new Fault(InternalFaults.Unexpected,
                 $"An unexpected error occurred: {UnexpectedError.Locate(e)}.", "",
                 "Try again. If the error comes back, please report it.")));
         }
@@ -145,11 +145,11 @@ public sealed class ConsoleServer : IAsyncDisposable
         var endpoint = context.GetEndpoint();
         if (endpoint?.Metadata.GetMetadata<IAllowAnonymous>() is null && context.User.Identity?.IsAuthenticated != true)
         {
-            await _door.AskForLoginAsync(context);
+            await _login.AskForLoginAsync(context);
             return;
         }
         if (endpoint is not RouteEndpoint)
-            throw new FaultException(Visit.UnknownPage);
+            throw new FaultException(ConsoleRequest.UnknownPage);
         if (!await context.RequestServices.GetRequiredService<IAntiforgery>().IsRequestValidAsync(context))
             throw new FaultException(new Fault(ConsoleFaults.FormNotGenuine,
                 "This form is not from this session. Nothing was changed.", "", "Load the page again."));

@@ -11,10 +11,10 @@ public interface IConsole
 
     IReadOnlyList<MenuItem> Menu { get; }
 
-    /// <inheritdoc cref="Frame.Alarm"/>
+    /// <inheritdoc cref="PageFrame.Alarm"/>
     string? Alarm => null;
 
-    /// <inheritdoc cref="Frame.Footnote"/>
+    /// <inheritdoc cref="PageFrame.Footnote"/>
     string? Footnote => null;
 
     /// <summary>Adds the pages and the forms. A handler may throw a fault, which then becomes the page.</summary>

@@ -17,7 +17,7 @@ namespace FedActors.Reports.Studies;
 /// Lists the settings of a signed job that differ from their defaults. It reads the same records as the analysis. So
 /// the list has every property, also one that no job file can set and only a hand-written job has.
 /// </summary>
-internal sealed class ChangedSettings(ExpressionWords words)
+internal sealed class ChangedSettings(ExpressionDescriber words)
 {
     /// <summary>Each setting under its <see cref="CaptionAttribute"/>. Those of the analysis come first.</summary>
     /// <param name="kind">The job's analysis.</param>
@@ -60,7 +60,7 @@ internal sealed class ChangedSettings(ExpressionWords words)
     }
 
     // The analysis names the model's hash or its job, which stands for all its numbers.
-    private IEnumerable<Fact> DescribeModel(ModelFacts model)
+    private IEnumerable<Fact> DescribeModel(ModelMetadata model)
     {
         var design = model.Design;
         var own = words.Add(design.Variables);

@@ -6,10 +6,10 @@ public static class Dossier
 {
     private const string Blank = "[to be completed]";
 
-    public static string Name(StudyWords words) =>
-        $"Data protection dossier: {Passage.Clean(words.Plan.Title.Length > 0 ? words.Plan.Title : words.Plan.Name)}";
+    public static string Name(StudyDescription words) =>
+        $"Data protection dossier: {PageSection.Clean(words.Plan.Title.Length > 0 ? words.Plan.Title : words.Plan.Name)}";
 
-    public static IEnumerable<Passage> Write(StudyWords words) =>
+    public static IEnumerable<PageSection> Write(StudyDescription words) =>
     [
         words.Access.Describe(),
         new("About this document",
@@ -34,7 +34,7 @@ public static class Dossier
         new("Legal judgements", [], ListJudgements().Select(question => new Fact(question, Blank))),
     ];
 
-    private static IEnumerable<Fact> ListParties(StudyWords words) =>
+    private static IEnumerable<Fact> ListParties(StudyDescription words) =>
     [
         new("Hospitals", $"{string.Join(", ", words.Plan.Hospitals)}. Each keeps its own patients' records, and its "
             + "data officer approves the study."),
@@ -44,11 +44,11 @@ public static class Dossier
             $"It admits members, and signs the list of their keys. It has no data of patients. Its operator: {Blank}"),
     ];
 
-    private static IEnumerable<Fact> ListFlows(StudyWords words)
+    private static IEnumerable<Fact> ListFlows(StudyDescription words)
     {
         var sums = words.Planned.IsEmpty
             ? ""
-            : $" The planned jobs send these kinds of sum. {StudyWords.DescribeSums(words.Planned)}";
+            : $" The planned jobs send these kinds of sum. {StudyDescription.DescribeSums(words.Planned)}";
         return
         [
             new("1. Within the hospital", "At the approval, the node copies the listed columns from the hospital's own "
@@ -60,7 +60,7 @@ public static class Dossier
         ];
     }
 
-    private static IEnumerable<Fact> ListStorage(StudyWords words) =>
+    private static IEnumerable<Fact> ListStorage(StudyDescription words) =>
     [
         new("Snapshot", $"On the hospital's node. It is deleted after {words.Plan.Ends:yyyy-MM-dd}, and at a "
             + "withdrawal or a retraction. No backup of the node holds it. FedActors does not encrypt the disk."),
@@ -74,7 +74,7 @@ public static class Dossier
             + "They hold no value of a patient, and FedActors never deletes them."),
     ];
 
-    private static IEnumerable<Fact> ListSafeguards(StudyWords words) =>
+    private static IEnumerable<Fact> ListSafeguards(StudyDescription words) =>
     [
         new("Warning", "This version of FedActors must not see real patients. SECURITY.md lists its known faults. "
             + "It has had no independent security audit."),
@@ -87,7 +87,7 @@ public static class Dossier
         .. words.Access.ListProtections(),
     ];
 
-    private static string DescribeCode(StudyWords words)
+    private static string DescribeCode(StudyDescription words)
     {
         if (words.Planned.Any(job => job.Limits.RunsScript))
             return "A job brings a Python script, whose source each data officer sees before the approval. It runs in "

@@ -36,7 +36,7 @@ public static class Quotation
 
     /// <summary>A clean text without double quotes.</summary>
     public static string RemoveQuotes(string text) =>
-        string.Concat(Passage.Clean(text).Select(letter => DoubleQuotes.Contains(letter) ? '\'' : letter));
+        string.Concat(PageSection.Clean(text).Select(letter => DoubleQuotes.Contains(letter) ? '\'' : letter));
 
     private static bool IsPlain(char letter, char previous) => letter switch
     {

@@ -4,7 +4,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Reports.Studies;
 
 /// <summary>The difference between two versions of a study.</summary>
-public sealed class StudyChanges(StudyWords before, StudyWords after)
+public sealed class StudyChanges(StudyDescription before, StudyDescription after)
 {
     private StudyPlan Old => before.Plan;
 
@@ -23,10 +23,10 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
 
     private static string Say(string text) => text.Length == 0 ? "none" : Quotation.QuoteProse(text);
 
-    private static string JoinNames(IEnumerable<Definition> named) =>
+    private static string JoinNames(IEnumerable<NamedExpression> named) =>
         Join(named.Select(one => Quotation.Quote(one.Name)));
 
-    private static string Describe(Exploration explore) =>
+    private static string Describe(ExploratoryJobs explore) =>
         explore.Jobs == 0 ? "" : $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
 
     // No pattern covers the hospital.

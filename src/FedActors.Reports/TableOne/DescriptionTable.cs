@@ -8,10 +8,10 @@ namespace FedActors.Reports.TableOne;
 internal sealed class DescriptionTable
 {
     // A mean that lies so many standard deviations from the median describes no typical patient.
-    private const double MostSkew = 0.2;
+    private const double MaxSkew = 0.2;
 
     // More columns do not fit into a title.
-    private const int MostNamed = 3;
+    private const int MaxNamed = 3;
 
     private readonly JobResult _result;
     private readonly PatientsRow _patients;
@@ -42,7 +42,7 @@ internal sealed class DescriptionTable
         var writer = new DescriptionTable(result, isBrief: true);
         var table = writer.Write();
         var columns = writer._byColumn.Select(rows => rows.Key).Where(column => column.Length > 0).ToList();
-        var subject = columns.Count is > 0 and <= MostNamed
+        var subject = columns.Count is > 0 and <= MaxNamed
             ? ResultText.Capital(ResultText.Enumerate(columns.Select(result.Label)))
             : "Characteristics of the patients";
         return table with { Name = "brief-table-1", Title = subject + TableOneRows.NameDivision(result) };
@@ -130,7 +130,7 @@ internal sealed class DescriptionTable
     }
 
     private bool IsSkewed(string name) =>
-        Math.Abs(ReadOverall(name, "mean") - ReadOverall(name, "median")) > MostSkew * ReadOverall(name, "deviation");
+        Math.Abs(ReadOverall(name, "mean") - ReadOverall(name, "median")) > MaxSkew * ReadOverall(name, "deviation");
 
     // Adds the first of these tests that the result has.
     private void AddTest(string column, string difference, params string[] names)

@@ -11,12 +11,12 @@ namespace FedActors.Reports.TableOne;
 public sealed class HospitalsTable
 {
     // Nobody reads a larger table.
-    private const int MostHospitals = 8, MostValues = 6, MostInputs = 60;
+    private const int MaxHospitals = 8, MaxValues = 6, MaxInputs = 60;
 
-    private readonly Records[] _groups;                                         // all patients come first
+    private readonly PatientRecords[] _groups;                                         // all patients come first
     private readonly TableOneRows _rows = new(count => ResultText.Count(count));
 
-    private HospitalsTable(Records[] groups) => _groups = groups;
+    private HospitalsTable(PatientRecords[] groups) => _groups = groups;
 
     /// <summary>Describes the records that train or test the model. With many hospitals, only all together.</summary>
     /// <param name="target">What the target's column tells, in words; empty for the column's name.</param>
@@ -30,11 +30,11 @@ public sealed class HospitalsTable
             var hasWords = column == design.Target.Name && target.Length > 0;
             table.Add(new DeclaredColumn(column, kind), hasWords ? target : column);
         }
-        foreach (var input in design.Columns.Take(MostInputs))
+        foreach (var input in design.Columns.Take(MaxInputs))
             table.Add(input, input.Name);
         var note = $"Only a simulation has this table. Its counts are exact. {TableOneRows.Legend}";
-        if (design.Columns.Length > MostInputs)
-            note += $" Columns that are not in this table: {ResultText.Count(design.Columns.Length - MostInputs)}.";
+        if (design.Columns.Length > MaxInputs)
+            note += $" Columns that are not in this table: {ResultText.Count(design.Columns.Length - MaxInputs)}.";
         var heads = groups.Zip(table._groups, (group, records) => table._rows.NameGroup(group.Name, records.Count));
         return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", heads) with { Note = note };
     }
@@ -47,7 +47,7 @@ public sealed class HospitalsTable
             .Append(new Group("test only", [cohort.OfNoHospital.Usable(design)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
         var all = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
-        return hospitals.Count <= MostHospitals + 1 ? [all, .. hospitals] : [all];
+        return hospitals.Count <= MaxHospitals + 1 ? [all, .. hospitals] : [all];
     }
 
     private void Add(DeclaredColumn input, string name)
@@ -70,7 +70,7 @@ public sealed class HospitalsTable
 
         bool HasValue(int row) => isCategory ? !column.IsMissing(row) : !double.IsNaN(ReadNumber(row));
 
-        MeanAndDeviation Measure(Records records) => ComputeMean(records.Rows.Select(ReadNumber));
+        MeanAndDeviation Measure(PatientRecords records) => ComputeMean(records.Rows.Select(ReadNumber));
     }
 
     private void AddCategory(string name, Column column, int[] known)
@@ -86,7 +86,7 @@ public sealed class HospitalsTable
         }
         _rows.AddCategory(name);
         // A last single value takes no more room than the word "others".
-        var shown = values.Count <= MostValues + 1 ? values : values[..MostValues];
+        var shown = values.Count <= MaxValues + 1 ? values : values[..MaxValues];
         // Grades and stages have an order.
         var ordered = shown.OrderBy(value => Column.NumberOf(Name(value)))
             .ThenBy(Name, StringComparer.OrdinalIgnoreCase);
@@ -108,7 +108,7 @@ public sealed class HospitalsTable
             .Zip(known, (count, total) => new CountAndShare(count, (double)count / total));
 
     // The patients with at least one row that fits. The rows of a patient are adjacent.
-    private static int CountPatients(Records records, Func<int, bool> fits)
+    private static int CountPatients(PatientRecords records, Func<int, bool> fits)
     {
         var count = 0;
         var lastCounted = -1;
@@ -140,5 +140,5 @@ public sealed class HospitalsTable
         return new MeanAndDeviation(mean, Math.Sqrt(squares / Math.Max(1, count - 1)));
     }
 
-    private sealed record Group(string Name, Records[] Parts);
+    private sealed record Group(string Name, PatientRecords[] Parts);
 }

@@ -5,7 +5,8 @@ using FedActors.Statistics.Numerics;
 
 namespace FedActors.Reports.TableOne;
 
-/// <summary>The Table 1 of a description with noise: each mean and each share with its interval.</summary>
+/// <summary>The Table 1 of a description with differential privacy: each mean and each share with its
+/// interval.</summary>
 internal static class NoisyTable
 {
     public static TextTable Write(JobResult result)

@@ -59,9 +59,9 @@ internal sealed class TableOneRows(Func<double, string> writeCount)
     {
         var values =
             figures.SelectMany(one => new[] { one.Lower, one.Median, one.Upper }).Where(double.IsFinite).ToList();
-        var most = Math.Clamp(ChooseDecimals(deviation), 1, 9);
-        var decimals = Enumerable.Range(0, most)
-            .FirstOrDefault(digits => values.TrueForAll(value => Math.Round(value, digits) == value), most);
+        var max = Math.Clamp(ChooseDecimals(deviation), 1, 9);
+        var decimals = Enumerable.Range(0, max)
+            .FirstOrDefault(digits => values.TrueForAll(value => Math.Round(value, digits) == value), max);
         Add($"{lead}median (quartiles)", figures.Select(figure => WriteMedian(figure, decimals)));
     }
 

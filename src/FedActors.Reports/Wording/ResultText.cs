@@ -50,8 +50,8 @@ public static class ResultText
     {
         var patients = result.Evaluation?.Patients ?? PublishedCount.Hidden;
         var isRounded = result.MinimumCount > 1 && patients > 0 && patients.Value != result.Patients?.Used;
-        var hedge = isRounded || result.Privacy.Epsilon is not null ? "about " : "";
-        return hedge + result.WriteCount(patients);
+        var qualifier = isRounded || result.Privacy.Epsilon is not null ? "about " : "";
+        return qualifier + result.WriteCount(patients);
     }
 
     /// <summary>The note of a table with counts, and then how these were rounded.</summary>
@@ -201,5 +201,5 @@ public static class ResultText
         value is { } number && double.IsFinite(number) ? number.ToString(format, CultureInfo.InvariantCulture) : None;
 
     /// <summary>A p-value; a dash if there is none.</summary>
-    public static string PValue(double? p) => p is >= 0 and var chance ? Chance(chance) : None;
+    public static string PValue(double? p) => p is >= 0 and var probability ? Chance(probability) : None;
 }

@@ -9,7 +9,7 @@ namespace FedActors.Reports.Wording;
 public sealed record TextTable(string Name, string Title, ImmutableArray<string> Head, ImmutableArray<string[]> Rows)
 {
     // So many fit on a page of A4.
-    private const int MostColumns = 7;
+    private const int MaxColumns = 7;
 
     /// <summary>Says how to read the table.</summary>
     public string Note { get; init; } = "";
@@ -18,9 +18,9 @@ public sealed record TextTable(string Name, string Title, ImmutableArray<string>
     public IEnumerable<TextTable> Split()
     {
         var cells = Head.Length - 1;
-        if (cells <= MostColumns)
+        if (cells <= MaxColumns)
             return [this];
-        var parts = Math.Ceiling((double)cells / MostColumns);
+        var parts = Math.Ceiling((double)cells / MaxColumns);
         return Enumerable.Range(1, cells).Chunk((int)Math.Ceiling(cells / parts)).Select(columns => this with
         {
             Head = [Head[0], .. columns.Select(k => Head[k])],

@@ -17,7 +17,7 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     /// <summary>A recovery reads about this many events at most, if the actor takes snapshots.</summary>
     public const int EventsPerSnapshot = 256;
 
-    private readonly StorageTrouble _storage = StorageTrouble.Of(Context.System);
+    private readonly StorageHealth _storage = StorageHealth.Of(Context.System);
     private readonly StateMachine _machine;
     private readonly TimeProvider _clock;
     private long _snapshotAt;
@@ -155,6 +155,6 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         _isRefused = true;
         _storage.Begin(cause);
         CarryOut(Ask(new Signal.WriteFailed(cause.Message)).Effects);
-        FormerLeader.EndsAt(cause, Context.System);
+        LeaderFencing.EndsAt(cause, Context.System);
     }
 }

@@ -58,7 +58,7 @@ public class MachineHost(IActorContext context)
     /// <summary>The actor behind a peer. Nobody for a child that has stopped.</summary>
     public virtual IActorRef Find(Peer peer) => peer switch
     {
-        Stranger stranger => stranger.Actor,
+        UnknownPeer stranger => stranger.Actor,
         _ when peer == Peer.Self => context.Self,
         _ when peer == Peer.Parent => context.Parent,
         _ => _children.GetValueOrDefault(peer, ActorRefs.Nobody),
@@ -94,7 +94,7 @@ public class MachineHost(IActorContext context)
     }
 
     private Peer Name(IActorRef sender) =>
-        sender.IsNobody() ? Peer.Nobody : _names.GetValueOrDefault(sender) ?? new Stranger(sender);
+        sender.IsNobody() ? Peer.Nobody : _names.GetValueOrDefault(sender) ?? new UnknownPeer(sender);
 
-    private sealed record Stranger(IActorRef Actor) : Peer;
+    private sealed record UnknownPeer(IActorRef Actor) : Peer;
 }

@@ -26,7 +26,7 @@ public static class ReplyJson
             EmbedAsStudy<SignedSnapshot>(),
             EmbedAsStudy<StudyVersion>(),
             EmbedAsStudy<StudyEvidence>(),
-            EmbedAsStudy<Letter>(),
+            EmbedAsStudy<EncryptedProgress>(),
             EmbedAsStudy<Signature>(),
             EmbedAsStudy<ReleasedResult>(),
             new Embedded<SignatureFile>(file => file.ToBytes(), bytes => SignatureFile.Parse(bytes)),

@@ -4,9 +4,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 
-/// <summary>What the hospitals have written about a job. Only its researchers can open the letters.</summary>
+/// <summary>What the hospitals have written about a job. Only its researchers can open the progress reports.</summary>
 /// <param name="Committed">The number of committed rounds.</param>
 /// <param name="HasResult">Whether the hospitals have released a result.</param>
 /// <param name="Letters">Oldest first.</param>
-public sealed record SealedLetters(SignedJob Job, int Committed, bool HasResult, ImmutableArray<Letter> Letters)
+public sealed record SealedLetters(
+    SignedJob Job, int Committed, bool HasResult, ImmutableArray<EncryptedProgress> Letters)
     : HubReply;

@@ -11,7 +11,7 @@ public sealed record Caller(string Name, Role Role)
     /// name.</summary>
     public static Caller Machine { get; } = new("(hub's machine)", Role.Operator);
 
-    /// <summary>The key with which a person has connected, as <see cref="SitePublicKey.Hash"/>.</summary>
+    /// <summary>The key with which a person has connected, as <see cref="SigningPublicKey.Hash"/>.</summary>
     public Digest Key { get; init; }
 
     /// <summary>Whether the caller may read figures and models of the jobs that she sees.</summary>

@@ -9,10 +9,10 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
 {
     // A newer hub may know more phases and reasons.
     public static string DescribePhase(string name) =>
-        Enum.IsDefined(typeof(RoundPhase), name) ? RoundWords.Describe(Enum.Parse<RoundPhase>(name)) : name;
+        Enum.IsDefined(typeof(RoundPhase), name) ? RoundDescriptions.Describe(Enum.Parse<RoundPhase>(name)) : name;
 
     public static (string What, string Fix) DescribeReason(string name) =>
-        Enum.IsDefined(typeof(DropReason), name) ? RoundWords.Describe(Enum.Parse<DropReason>(name)) : ("", "");
+        Enum.IsDefined(typeof(DropReason), name) ? RoundDescriptions.Describe(Enum.Parse<DropReason>(name)) : ("", "");
 
     /// <param name="onlyLast">Show only the last failed attempt.</param>
     public IEnumerable<string?> ListLines(bool onlyLast)

@@ -13,7 +13,8 @@ public static class MembersText
     {
         var list = file.List;
         var members = list.Members.Select(one =>
-            new MemberListing.ListedMember(one.Name, Names.Of(one.Role), list.Expires, NameKey(file.Roster, one.Name)));
+            new MemberListing.ListedMember(
+                one.Name, EnumNames.Of(one.Role), list.Expires, NameKey(file.Roster, one.Name)));
         return new MemberListing(
             list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
             [.. list.Hubs.Select(address => $"{address}")], [.. members],

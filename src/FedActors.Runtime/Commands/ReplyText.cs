@@ -12,7 +12,7 @@ public static class ReplyText
     public static string Write(OperatorRequest request, HubReply reply, DateTimeOffset now)
     {
         var lines = ListLines(request, reply, now).Prepend(Introduce(request, reply));
-        return PeerText.RemoveControlsInLines(string.Join('\n', lines.Where(line => !string.IsNullOrEmpty(line))));
+        return UntrustedText.RemoveControlsInLines(string.Join('\n', lines.Where(line => !string.IsNullOrEmpty(line))));
     }
 
     private static string? Introduce(OperatorRequest request, HubReply reply) => (request, reply) switch

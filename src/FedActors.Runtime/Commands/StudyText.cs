@@ -28,7 +28,7 @@ internal static class StudyText
     public static string Write(DatasetDetails dataset)
     {
         var heading = $"Dataset {dataset.Name} at {string.Join(", ", dataset.Hospitals)}";
-        var lines = dataset.Dictionary.TrimEnd().Split('\n').Select(PeerText.Safe).Concat(dataset.Differences);
+        var lines = dataset.Dictionary.TrimEnd().Split('\n').Select(UntrustedText.Safe).Concat(dataset.Differences);
         return string.Join('\n', lines.Prepend(heading));
     }
 
@@ -37,7 +37,7 @@ internal static class StudyText
         if (listing.Studies.IsEmpty)
             return "There is no study. A researcher begins with 'study propose'.";
         var rows = listing.Studies.Select(string[] (study) =>
-            [study.Name, study.Author, PeerText.Safe(study.Dataset), study.Ends, SummariseAnswers(study)]);
+            [study.Name, study.Author, UntrustedText.Safe(study.Dataset), study.Ends, SummariseAnswers(study)]);
         return TerminalTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows);
     }
 
@@ -45,7 +45,7 @@ internal static class StudyText
     {
         var datasets = listing.Datasets;
         var rows = datasets.Select(string[] (one) =>
-            [PeerText.Safe(one.Name), $"{one.Columns.Length}", string.Join(", ", one.Hospitals)]);
+            [UntrustedText.Safe(one.Name), $"{one.Columns.Length}", string.Join(", ", one.Hospitals)]);
         yield return datasets.IsEmpty
             ? "No hospital offers a dataset."
             : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows);
@@ -60,9 +60,9 @@ internal static class StudyText
         var plan = study.Signed.Plan;
         yield return $"Study {plan.Name}, version {plan.Version}, {(plan.IsRetracted ? "retracted" : "proposed")} by "
             + $"{study.Author}";
-        yield return $"Purpose:      {PeerText.Safe(plan.Purpose)}";
+        yield return $"Purpose:      {UntrustedText.Safe(plan.Purpose)}";
         yield return $"People:       {string.Join(", ", plan.People)}";
-        yield return $"Dataset:      {PeerText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}";
+        yield return $"Dataset:      {UntrustedText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}";
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";
         yield return $"Planned:      {plan.Jobs.Length} {(plan.Jobs.Length == 1 ? "job" : "jobs")}";
@@ -75,7 +75,7 @@ internal static class StudyText
             yield return $"Unplanned:    {plan.UnplannedJobs} with differential privacy may run without a decision";
         yield return $"Ends:         {plan.Ends:yyyy-MM-dd}";
         foreach (var version in study.Versions.Skip(1))
-            yield return $"Version {version.Number}:    {PeerText.Safe(version.Reason)} ({version.Author}, "
+            yield return $"Version {version.Number}:    {UntrustedText.Safe(version.Reason)} ({version.Author}, "
                 + $"{version.ProposedAt:yyyy-MM-dd})";
         var answers = study.Hospitals.Select(string[] (own) =>
             [own.Hospital, own.Answer, $"{own.Use?.Snapshot.Name}", $"{own.Use?.JobsLeft}", Explain(own)]);
@@ -86,8 +86,8 @@ internal static class StudyText
             yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
     }
 
-    private static string ListNames(ImmutableArray<Definition> definitions) =>
-        PeerText.Safe(string.Join(", ", definitions.Select(one => one.Name).DefaultIfEmpty("none")));
+    private static string ListNames(ImmutableArray<NamedExpression> definitions) =>
+        UntrustedText.Safe(string.Join(", ", definitions.Select(one => one.Name).DefaultIfEmpty("none")));
 
     private static string Explain(StudyStatus.Approval approval)
     {

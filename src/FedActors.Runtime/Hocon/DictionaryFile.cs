@@ -9,7 +9,7 @@ namespace FedActors.Runtime.Hocon;
 public static class DictionaryFile
 {
     /// <summary>The name of the dictionary in a simulation's folder.</summary>
-    public const string UsualName = "dictionary.conf";
+    public const string DefaultName = "dictionary.conf";
 
     public const string Key = "dictionary";
 
@@ -71,7 +71,7 @@ public static class DictionaryFile
     {
         var keys = new OrderedDictionary<string, JsonNode?>
         {
-            ["type"] = Names.Of(column.Type),
+            ["type"] = EnumNames.Of(column.Type),
             ["unit"] = column.Unit,
             ["minimum"] = column.Minimum,
             ["maximum"] = column.Maximum,

@@ -24,7 +24,7 @@ public sealed class HoconReader : ISectionReader
 
     // A limit, because a file with endless faults would take very long: a fault may quote long lists, and searches for
     // the nearest name.
-    private const int MostFaults = 100;
+    private const int MaxFaults = 100;
 
     private readonly string _file;
     private readonly string _path;
@@ -70,7 +70,7 @@ public sealed class HoconReader : ISectionReader
     {
         foreach (var key in Of(config.Root.AtKey("root"), "root", file, []).Keys.Except([section, .. others]))
         {
-            var meant = Reference.PathTo(key, section) ?? NearestName.Of(key, [section]);
+            var meant = ReferenceConfig.PathTo(key, section) ?? SpellingSuggestion.Of(key, [section]);
             faults.Add(new Fault(InputFaults.UnknownKey, $"'{key}' is not a known key.", $"{file}: {key}",
                 $"{(meant is null ? "" : $"Did you mean '{meant}'? ")}A {section} file has only one section: "
                     + $"{section} {{ ... }}."));
@@ -146,7 +146,7 @@ public sealed class HoconReader : ISectionReader
             Report(InputFaults.UnknownName, $"'{text}' was removed from FedActors.", key, successor);
             return names.First();
         }
-        var nearest = NearestName.Of(text, names);
+        var nearest = SpellingSuggestion.Of(text, names);
         Report(InputFaults.UnknownName, $"'{text}' is not an accepted value.",
             key, (nearest is null ? "" : $"Did you mean '{nearest}'? ") + "Accepted values: "
                 + $"{string.Join(", ", names)}.");
@@ -303,7 +303,7 @@ public sealed class HoconReader : ISectionReader
     public void Report(FaultNumber number, string what, string key, string fix)
     {
         _faults.Add(new Fault(number, what, $"{_file}: {PathOf(key)}", fix));
-        if (_faults.Count >= MostFaults)
+        if (_faults.Count >= MaxFaults)
             throw new FaultException(_faults);
     }
 
@@ -317,7 +317,7 @@ public sealed class HoconReader : ISectionReader
                 Report(InputFaults.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
                 continue;
             }
-            var nearest = NearestName.Of(key, _asked) ?? Reference.PathTo(key, _path.Split('.')[0]);
+            var nearest = SpellingSuggestion.Of(key, _asked) ?? ReferenceConfig.PathTo(key, _path.Split('.')[0]);
             Report(InputFaults.UnknownKey, $"'{key}' is not a known key.",
                 key, nearest is null ? $"Known keys: {string.Join(", ", _asked)}." : $"Did you mean '{nearest}'?");
         }

@@ -14,13 +14,13 @@ public static partial class HoconStructure
     /// <summary>
     /// Largest number of characters in one text. The largest file that ships with FedActors has 18,000.
     /// </summary>
-    public const int MostCharacters = 1 << 20;
+    public const int MaxCharacters = 1 << 20;
 
     /// <summary>Deepest nesting of sections and lists. Each dot in a key opens a section.</summary>
-    public const int MostLevels = 64;
+    public const int MaxLevels = 64;
 
     /// <summary>Largest number of keys in one text. Each comma and each line of a list also counts as a key.</summary>
-    public const int MostKeys = 50_000;
+    public const int MaxKeys = 50_000;
 
     /// <param name="Line">Counted from 1.</param>
     public readonly record struct TextFault(FaultNumber Number, int Line, string What, string Fix);
@@ -32,19 +32,19 @@ public static partial class HoconStructure
     private const string Split = "Split the file, or move long lists into files of their own.";
 
     /// <summary>The first fault, or null if Akka's parser can safely read the text.</summary>
-    public static TextFault? FirstFault(string text) => FirstFault(text, MostLevels);
+    public static TextFault? FirstFault(string text) => FirstFault(text, MaxLevels);
 
     /// <summary>The text with a new line in place of each comma after a section. Both mean the same, but Akka's parser
     /// refuses the comma.</summary>
     internal static string Parsable(string text) => CommaAfterSection().Replace(text, match =>
         match.Groups["other"].Success ? match.Value : $"{match.Groups["end"].Value}\n");
 
-    internal static TextFault? FirstFault(string text, int mostLevels)
+    internal static TextFault? FirstFault(string text, int maxLevels)
     {
-        if (text.Length > MostCharacters)
+        if (text.Length > MaxCharacters)
             return new TextFault(RuntimeFaults.ConfigTooLarge, 1,
-                $"The text has more than {MostCharacters:#,0} characters.", Split);
-        return new Scanner(text, mostLevels).FindFault();
+                $"The text has more than {MaxCharacters:#,0} characters.", Split);
+        return new Scanner(text, maxLevels).FindFault();
     }
 
     /// <summary>Reads a configuration file, but never more than <see cref="FirstFault(string)"/> needs to refuse it.
@@ -57,7 +57,7 @@ public static partial class HoconStructure
         try
         {
             using var reader = new StreamReader(path);
-            var text = new char[MostCharacters + 1];
+            var text = new char[MaxCharacters + 1];
             return new string(text, 0, reader.ReadBlock(text));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
@@ -262,9 +262,9 @@ public static partial class HoconStructure
             if (_levels + _dots > mostLevels)
                 return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
                     $"More than {mostLevels} sections or lists are nested.", "Use fewer nested sections.");
-            if (_keys > MostKeys)
+            if (_keys > MaxKeys)
                 return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
-                    $"The text has more than {MostKeys:#,0} keys and list entries.", Split);
+                    $"The text has more than {MaxKeys:#,0} keys and list entries.", Split);
             return null;
         }
     }

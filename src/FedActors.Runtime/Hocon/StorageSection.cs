@@ -7,25 +7,25 @@ namespace FedActors.Runtime.Hocon;
 /// <summary>Reads <c>node.storage</c>.</summary>
 public static class StorageSection
 {
-    public static StoragePlan Read(HoconReader storage)
+    public static StorageOptions Read(HoconReader storage)
     {
-        var provider = Names.Read<StorageProvider>(storage, "provider");
+        var provider = EnumNames.Read<StorageProvider>(storage, "provider");
         var server = storage.Section("postgresql");
-        var plan = new PostgresPlan(
+        var options = new PostgresOptions(
             $"{server.File}: {server.PathOf()}", Needed("host"), (int)server.Integer("port", 1, 65535),
             Needed("database"), Needed("user"), server.FilePath("password-file"), server.Switch("tls"),
             server.FilePath("root-certificate"));
-        if (Fault.MayHoldPassword(plan.Host))
+        if (Fault.MayHoldPassword(options.Host))
             server.Report(RuntimeFaults.AddressMalformed, "This is not the name of a host.", "host",
                 "Write only the name, such as db.example.org. The login has its own keys.");
-        else if (!plan.Tls && !IsLoopback(plan.Host))
+        else if (!options.Tls && !IsLoopback(options.Host))
             server.Report(RuntimeFaults.DatabaseUnencrypted,
-                $"The connection to the database at '{plan.Host}' would not be encrypted.",
+                $"The connection to the database at '{options.Host}' would not be encrypted.",
                 "tls", "Turn TLS on at the server and set tls = on. Only a database on this machine may "
                     + "be used without TLS.");
         server.Done();
         storage.Done();
-        return provider == StorageProvider.Sqlite ? StoragePlan.Sqlite : new StoragePlan(provider, plan);
+        return provider == StorageProvider.Sqlite ? StorageOptions.Sqlite : new StorageOptions(provider, options);
 
         string Needed(string key) =>
             server.Filled(key, "The value is empty.", "Write a value, or remove the key to use the default.");

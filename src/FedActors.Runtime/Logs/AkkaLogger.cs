@@ -43,7 +43,7 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
             return;
         var line = new LogRecord(log.Timestamp, ReadLevel(log), log.LogSource, $"{log.Message}")
         {
-            Component = IsOfNetwork(log) ? LogRecord.AkkaComponent : MainActors.FindInPath(log.LogSource),
+            Component = IsOfNetwork(log) ? LogRecord.AkkaComponent : ActorNames.FindInPath(log.LogSource),
         };
         if (IsOfRemote(log))
         {

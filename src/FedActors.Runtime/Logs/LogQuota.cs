@@ -9,12 +9,12 @@ namespace FedActors.Runtime.Logs;
 public sealed class LogQuota
 {
     /// <summary>The most characters of a line.</summary>
-    public const int LongestLine = 8000;
+    public const int MaxLineLength = 8000;
 
     private const int CodeLength = 7;
 
-    private static readonly Rate ForNews = new(Burst: 1000, TimeSpan.FromSeconds(10));
-    private static readonly Rate ForTrouble = new(Burst: 50, TimeSpan.FromMinutes(1));
+    private static readonly Rate ForStatusChanges = new(Burst: 1000, TimeSpan.FromSeconds(10));
+    private static readonly Rate ForProblems = new(Burst: 50, TimeSpan.FromMinutes(1));
 
     private readonly Dictionary<(LogLevel Level, string Template, string Code), Bucket> _buckets = [];
 
@@ -22,7 +22,7 @@ public sealed class LogQuota
     /// <param name="template">Names the place in the code that wrote the line. It holds no text of a peer.</param>
     public LogRecord? Admit(LogRecord line, string template)
     {
-        var rate = line.Level <= LogLevel.Information ? ForNews : ForTrouble;
+        var rate = line.Level <= LogLevel.Information ? ForStatusChanges : ForProblems;
         var kind = (line.Level, template, ReadCode(line.Message));
         if (!_buckets.TryGetValue(kind, out var bucket))
             bucket = _buckets[kind] = new Bucket { Tokens = rate.Burst, FilledAt = line.Time };
@@ -35,9 +35,9 @@ public sealed class LogQuota
 
         bucket.Tokens--;
         var message = line.Message;
-        if (message.Length > LongestLine)
+        if (message.Length > MaxLineLength)
         {
-            message = message[..LongestLine];
+            message = message[..MaxLineLength];
             line = line with { Values = [] };
         }
         if (bucket.LeftOut > 0)

@@ -111,7 +111,7 @@ public sealed class CertificateAuthority
         if (State.CheckInvitation(name, role) is { } fault)
             throw new FaultException(fault);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var publicKey = SitePublicKey.Of(key);
+        var publicKey = SigningPublicKey.Of(key);
         using var certificate = Certificates.NewInvitation(name, publicKey, _root, _clock.GetUtcNow(), lifetime);
         var invitation = new InvitationFile(
             State.List.Federation, name, role, State.List.Hubs, Convert.ToBase64String(_root.RawData),

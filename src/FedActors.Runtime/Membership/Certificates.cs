@@ -60,12 +60,13 @@ public static class Certificates
 
     /// <summary>A member's certificate. Only the hub's certificate can accept connections.</summary>
     public static X509Certificate2 NewLeaf(
-        string name, SitePublicKey key, bool isHub, X509Certificate2 issuer, DateTimeOffset now, TimeSpan lifetime) =>
+        string name, SigningPublicKey key, bool isHub, X509Certificate2 issuer, DateTimeOffset now,
+        TimeSpan lifetime) =>
         Issue($"CN={name}", key, isHub, issuer, now, lifetime);
 
     /// <summary>The certificate of an invitation's one-time key. It opens only the hub's path for joining.</summary>
     public static X509Certificate2 NewInvitation(
-        string name, SitePublicKey key, X509Certificate2 issuer, DateTimeOffset now, TimeSpan lifetime) =>
+        string name, SigningPublicKey key, X509Certificate2 issuer, DateTimeOffset now, TimeSpan lifetime) =>
         Issue($"CN={name}, {InvitationUnit}", key, isHub: false, issuer, now, lifetime);
 
     /// <summary>Whether the certificate claims to belong to an invitation.</summary>
@@ -81,12 +82,12 @@ public static class Certificates
         X509CertificateLoader.LoadCertificate(Convert.FromBase64String(text));
 
     /// <summary>A public key as 128 hex digits.</summary>
-    public static string WriteKey(SitePublicKey key) => Convert.ToHexStringLower(key.Point.Span);
+    public static string WriteKey(SigningPublicKey key) => Convert.ToHexStringLower(key.Point.Span);
 
     /// <exception cref="FormatException">The text is not what <see cref="WriteKey"/> writes.</exception>
-    public static SitePublicKey ParseKey(string hex)
+    public static SigningPublicKey ParseKey(string hex)
     {
-        if (SitePublicKey.TryParse(Convert.FromHexString(hex), out var key) && WriteKey(key) == hex)
+        if (SigningPublicKey.TryParse(Convert.FromHexString(hex), out var key) && WriteKey(key) == hex)
             return key;
         throw new FormatException("The value is not a P-256 public key.");
     }
@@ -96,11 +97,11 @@ public static class Certificates
         certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
 
     /// <exception cref="ArgumentException">The certificate's key is not a P-256 key.</exception>
-    public static SitePublicKey KeyOf(X509Certificate2 certificate)
+    public static SigningPublicKey KeyOf(X509Certificate2 certificate)
     {
         using var key = certificate.GetECDsaPublicKey()
             ?? throw new ArgumentException("The key is not a P-256 key.", nameof(certificate));
-        return SitePublicKey.Of(key);
+        return SigningPublicKey.Of(key);
     }
 
     /// <summary>Trusts only this root, and fetches nothing from the network.</summary>
@@ -155,7 +156,8 @@ public static class Certificates
     }
 
     private static X509Certificate2 Issue(
-        string subject, SitePublicKey key, bool isHub, X509Certificate2 issuer, DateTimeOffset now, TimeSpan lifetime)
+        string subject, SigningPublicKey key, bool isHub, X509Certificate2 issuer, DateTimeOffset now,
+        TimeSpan lifetime)
     {
         var point = new ECPoint { X = key.Point.Span[..32].ToArray(), Y = key.Point.Span[32..].ToArray() };
         using var platformKey = ECDsa.Create(new ECParameters { Curve = ECCurve.NamedCurves.nistP256, Q = point });

@@ -19,7 +19,7 @@ public sealed record IdentityOwner(string Name, Role Role, string Fingerprint);
 public sealed class IdentityFolder(string path)
 {
     /// <summary>The folder's name beside a node file.</summary>
-    public const string UsualName = "identity";
+    public const string DefaultName = "identity";
 
     /// <summary>The folder.</summary>
     public string Location => path;
@@ -34,7 +34,7 @@ public sealed class IdentityFolder(string path)
     public string ReaderFile => Path.Combine(path, "reader.key");
 
     /// <summary>The newest <see cref="MembersFile"/> that the member has accepted.</summary>
-    public string MembersPath => Path.Combine(path, MembersFile.UsualName);
+    public string MembersPath => Path.Combine(path, MembersFile.DefaultName);
 
     /// <summary>Where a person's program remembers the studies that it has seen, and the jobs that she has signed.
     /// </summary>
@@ -118,7 +118,7 @@ public sealed class IdentityFolder(string path)
     {
         try
         {
-            return ReaderKeyFile.Read(ReaderFile, key);
+            return RecipientKeyFile.Read(ReaderFile, key);
         }
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or ArgumentException or CryptographicException)
@@ -181,24 +181,24 @@ public sealed class IdentityFolder(string path)
         if (passphrase is not null && File.Exists(ReaderFile))
         {
             using var reader = ReadReaderKey(key);
-            ReaderKeyFile.WriteEncrypted(ReaderFile, reader, key);
+            RecipientKeyFile.WriteEncrypted(ReaderFile, reader, key);
         }
         KeyFiles.Write(KeyFile, key, passphrase);
     }
 
-    private ReaderKey SignReaderKey(ECDsa key)
+    private RecipientKey SignReaderKey(ECDsa key)
     {
         if (!File.Exists(ReaderFile))
         {
             using var created = HybridKey.Draw(SecureRandomSource.Instance);
             if (KeyFiles.HasPassphrase(KeyFile))
-                ReaderKeyFile.WriteEncrypted(ReaderFile, created, key);
+                RecipientKeyFile.WriteEncrypted(ReaderFile, created, key);
             else
-                ReaderKeyFile.Write(ReaderFile, created);
+                RecipientKeyFile.Write(ReaderFile, created);
         }
         using var reader = ReadReaderKey(key);
-        using var signer = SiteKey.Own(ECDsa.Create(key.ExportParameters(includePrivateParameters: true)));
-        return ReaderKey.Sign(reader.Public, signer);
+        using var signer = SigningKey.Own(ECDsa.Create(key.ExportParameters(includePrivateParameters: true)));
+        return RecipientKey.Sign(reader.Public, signer);
     }
 
     // A genuine file may replace a damaged one.

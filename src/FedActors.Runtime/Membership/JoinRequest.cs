@@ -18,19 +18,19 @@ namespace FedActors.Runtime.Membership;
 public sealed record JoinRequest(
     string Name, string Key, string Serial, string KeySignature, string InvitationSignature)
 {
-    /// <summary>A researcher's key for results, as <see cref="ReaderKey.ToText"/> writes it. Null for other members.
+    /// <summary>A researcher's key for results, as <see cref="RecipientKey.ToText"/> writes it. Null for other members.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Reader { get; init; }
 
     /// <summary>Makes the request of an invited member.</summary>
-    public static JoinRequest Create(InvitationFile invitation, ECDsa key, ReaderKey? reader = null)
+    public static JoinRequest Create(InvitationFile invitation, ECDsa key, RecipientKey? reader = null)
     {
         using var root = Certificates.Parse(invitation.Root);
         using var certificate = invitation.LoadCertificate();
         using var oneTimeKey = certificate.GetECDsaPrivateKey()!;
         var fingerprint = Certificates.ComputeFingerprint(root);
-        var publicKey = Certificates.WriteKey(SitePublicKey.Of(key));
+        var publicKey = Certificates.WriteKey(SigningPublicKey.Of(key));
         var request = new JoinRequest(invitation.Name, publicKey, certificate.SerialNumber, "", "")
         {
             Reader = reader?.ToText(),
@@ -64,14 +64,14 @@ public sealed record JoinRequest(
 
     /// <summary>Whether the request has the signatures of its own key and of the invitation.</summary>
     /// <param name="oneTimeKey">The public key of the invitation.</param>
-    public bool IsSigned(Digest fingerprint, SitePublicKey oneTimeKey) =>
+    public bool IsSigned(Digest fingerprint, SigningPublicKey oneTimeKey) =>
         IsSignedByItsKey(fingerprint) && Verifies(() => oneTimeKey, InvitationSignature, fingerprint);
 
     /// <summary>The part of <see cref="IsSigned"/> that needs no invitation.</summary>
     public bool IsSignedByItsKey(Digest fingerprint) =>
         Verifies(() => Certificates.ParseKey(Key), KeySignature, fingerprint);
 
-    private bool Verifies(Func<SitePublicKey> readKey, string signature, Digest fingerprint)
+    private bool Verifies(Func<SigningPublicKey> readKey, string signature, Digest fingerprint)
     {
         try
         {

@@ -29,7 +29,7 @@ public sealed class MemberIdentity : IDisposable
         Name = member.Name;
         Role = member.Role;
         TlsKey = key;
-        SiteKey = SiteKey.Own(folder.ReadKey());
+        SiteKey = SigningKey.Own(folder.ReadKey());
         _members = members;
         _certificate = Certificates.Parse(member.Certificate);
     }
@@ -50,7 +50,7 @@ public sealed class MemberIdentity : IDisposable
     public ECDsa TlsKey { get; }
 
     /// <summary>The same key, for signatures.</summary>
-    public SiteKey SiteKey { get; }
+    public SigningKey SiteKey { get; }
 
     /// <summary>The newest members file.</summary>
     public MembersFile Members => _members;
@@ -74,7 +74,7 @@ public sealed class MemberIdentity : IDisposable
         var owner = folder.ReadOwner();
         var members = folder.ReadMembers();
         var key = folder.ReadKey();
-        var publicKey = SitePublicKey.Of(key);
+        var publicKey = SigningPublicKey.Of(key);
         if (members?.Find(owner.Name, publicKey) is { } member)
             return new MemberIdentity(folder, member, members, key);
         key.Dispose();
@@ -108,7 +108,7 @@ public sealed class MemberIdentity : IDisposable
             faults.Add(invalid);
         if (Role != role)
             faults.Add(new Fault(RuntimeFaults.IdentityOfAnotherRole,
-                $"'{Name}' has joined with the role {Names.Of(Role)}.", $"{file}: node.role",
+                $"'{Name}' has joined with the role {EnumNames.Of(Role)}.", $"{file}: node.role",
                 "Set node.role to this role, or set node.identity to this node's own folder."));
         var mark = Path.Combine(data, NewestName);
         if (ReadNewest(mark)?.CheckSuccessor(Members, Folder.MembersPath, mark) is { } refusal)

@@ -20,7 +20,7 @@ namespace FedActors.Runtime.Membership;
 public sealed class MembersFile
 {
     /// <summary>The file's name at the office and in an identity folder.</summary>
-    public const string UsualName = "members.json";
+    public const string DefaultName = "members.json";
 
     private const string Schema = "fedactors.members/4";
 
@@ -112,7 +112,7 @@ public sealed class MembersFile
     }
 
     /// <summary>The member with this name and this key; null if there is none.</summary>
-    public Member? Find(string name, SitePublicKey key)
+    public Member? Find(string name, SigningPublicKey key)
     {
         if (_members.TryGetValue(name, out var member) && member.Key == Certificates.WriteKey(key))
             return member;
@@ -120,7 +120,7 @@ public sealed class MembersFile
     }
 
     /// <summary>Whether the office has revoked or replaced this key.</summary>
-    public bool Revokes(SitePublicKey key)
+    public bool Revokes(SigningPublicKey key)
     {
         var text = Certificates.WriteKey(key);
         return List.Revoked.Any(revocation => revocation.Key == text);
@@ -128,7 +128,7 @@ public sealed class MembersFile
 
     /// <summary>The keys of this researcher that the office has revoked or replaced. A key that had another role is not
     /// among them.</summary>
-    public IEnumerable<SitePublicKey> ListFormerKeys(string researcher) =>
+    public IEnumerable<SigningPublicKey> ListFormerKeys(string researcher) =>
         List.ListFormerKeys(researcher, Role.Researcher).Select(Certificates.ParseKey);
 
     /// <summary>Whether the office has revoked or replaced a key of this hospital.</summary>
@@ -145,11 +145,11 @@ public sealed class MembersFile
     public Fault? CheckSuccessor(MembersFile offered, string where, string keptAt) =>
         MembersHistory.Compare(List, offered.List) switch
         {
-            Kinship.Earlier => new Fault(RuntimeFaults.MembersFileOlder,
+            MembersFileRelation.Earlier => new Fault(RuntimeFaults.MembersFileOlder,
                 $"The members file has version {offered.List.Version}, but this member already knows version "
                     + $"{List.Version}. The older file may admit revoked members.", where,
                 "Get the newest file from the federation's office."),
-            Kinship.Fork => new Fault(RuntimeFaults.MembersFileForks,
+            MembersFileRelation.Fork => new Fault(RuntimeFaults.MembersFileForks,
                 $"The members file of version {offered.List.Version} does not continue this member's file of version "
                     + $"{List.Version}. An old copy of the office has signed one of them, and may admit revoked "
                     + "members.", where,
@@ -165,7 +165,7 @@ public sealed class MembersFile
             return null;
         return new Fault(RuntimeFaults.MembersFileExpired,
             $"The members file of version {List.Version} expired on {List.Expires.UtcDateTime:u}. Hospitals release "
-                + "nothing until they have a newer file.", UsualName,
+                + "nothing until they have a newer file.", DefaultName,
             "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'. If the "
                 + "hub withholds the file, get it from the office and run 'fedactors members import'.");
     }
@@ -196,7 +196,7 @@ public sealed class MembersFile
         var people = list.Members.Where(member => member.Role is not (Role.Hub or Role.Hospital))
             .Select(member => new Person(member.Name, member.Role, Certificates.ParseKey(member.Key))
             {
-                Reader = member.Reader is null ? null : ReaderKey.Parse(member.Reader),
+                Reader = member.Reader is null ? null : RecipientKey.Parse(member.Reader),
                 FullName = member.Identity?.FullName ?? "",
                 Institution = member.Identity?.Institution ?? "",
             });

@@ -10,17 +10,17 @@ public static class MembersHistory
 {
     /// <summary>Decides whether a member that has <paramref name="known"/> may accept another file. It may accept only
     /// a later one. So a key whose end it has seen never returns.</summary>
-    public static Kinship Compare(MembersList known, MembersList offered)
+    public static MembersFileRelation Compare(MembersList known, MembersList offered)
     {
         var knownId = known.ComputeId();
         var offeredId = offered.ComputeId();
         if (offeredId == knownId)
-            return Kinship.Same;
+            return MembersFileRelation.Same;
         if (known.Predecessors.Contains(offeredId))
-            return Kinship.Earlier;
+            return MembersFileRelation.Earlier;
         if (!offered.Predecessors.Contains(knownId) || offered.Version <= known.Version)
-            return Kinship.Fork;
-        return AccountsForEachKey(known, offered) ? Kinship.Later : Kinship.Fork;
+            return MembersFileRelation.Fork;
+        return AccountsForEachKey(known, offered) ? MembersFileRelation.Later : MembersFileRelation.Fork;
     }
 
     /// <summary>

@@ -54,7 +54,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     /// <summary>Why the office refuses a request; null if it may grant it.</summary>
     public Fault? CheckRequest(JoinRequest request, Digest fingerprint, DateTimeOffset now)
     {
-        var name = PeerText.Safe(request.Name);
+        var name = UntrustedText.Safe(request.Name);
         if (List.Revoked.Any(revocation => revocation.Key == request.Key))
             return new Fault(RuntimeFaults.CertificateRevoked, $"The key of '{name}' is revoked.", name,
                 "The member must move its identity folder away, and join with a new invitation.");

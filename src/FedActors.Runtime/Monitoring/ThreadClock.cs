@@ -19,7 +19,7 @@ public static class ThreadClock
     private static TimeSpan _lastTime;
 
     /// <summary>The usual limit on reading, measured by this clock.</summary>
-    public static ReadingLimit Limit { get; } = ReadingLimit.Usual with { Clock = Read };
+    public static ParsingLimit Limit { get; } = ParsingLimit.Default with { Clock = Read };
 
     /// <summary>Is cheap enough for a loop, because it asks the system at most once in a millisecond.</summary>
     public static TimeSpan Read()

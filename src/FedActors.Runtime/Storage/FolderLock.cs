@@ -3,7 +3,7 @@ namespace FedActors.Runtime.Storage;
 /// <summary>Locks a folder for one process. Two processes must not write to the same journal.</summary>
 public static class FolderLock
 {
-    private const int MostTries = 5000;
+    private const int MaxTries = 5000;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);
 
@@ -46,7 +46,7 @@ public static class FolderLock
             {
                 return open();
             }
-            catch (IOException e) when (IsHeldByOther(e) && tries < MostTries)
+            catch (IOException e) when (IsHeldByOther(e) && tries < MaxTries)
             {
                 Thread.Sleep(Pause);
             }

@@ -33,18 +33,18 @@ public sealed class PostgresDatabase : StateDatabase
 
     /// <exception cref="FaultException">FA-7130 to FA-7137: the database cannot be reached or used, or is not safe for
     /// a journal. FA-3009: it has another format.</exception>
-    public static StateDatabase Open(PostgresPlan plan)
+    public static StateDatabase Open(PostgresOptions options)
     {
-        var database = new PostgresDatabase(StringOf(plan));
+        var database = new PostgresDatabase(StringOf(options));
         try
         {
             using (var reader = database.CreateConnection())
-                JournalFormat.Check(reader, ListTables, $"{plan.Place}.database");
+                JournalFormat.Check(reader, ListTables, $"{options.Place}.database");
             using var connection = database.Connect();
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
             if (command.ExecuteScalar() is not "on/on")
-                throw Refuse(plan, RuntimeFaults.DatabaseNotDurable,
+                throw Refuse(options, RuntimeFaults.DatabaseNotDurable,
                     "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
                         + "could lose committed data.",
                     "host",
@@ -53,67 +53,68 @@ public sealed class PostgresDatabase : StateDatabase
         }
         catch (PostgresException e)
         {
-            throw ExplainAnswer(plan, e);
+            throw ExplainAnswer(options, e);
         }
         catch (NpgsqlException e)
         {
-            throw ExplainFailure(plan, e);
+            throw ExplainFailure(options, e);
         }
     }
 
-    private static FaultException ExplainAnswer(PostgresPlan plan, PostgresException e) => e.SqlState switch
+    private static FaultException ExplainAnswer(PostgresOptions options, PostgresException e) => e.SqlState switch
     {
         PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
-            RefuseLogin(plan, e.MessageText),
-        PostgresErrorCodes.InvalidCatalogName => Refuse(plan, RuntimeFaults.DatabaseMissing,
-            $"The server has no database '{plan.Database}'.", "database",
-            $"Create the database with 'createdb --owner={plan.User} {plan.Database}', or correct the name."),
-        PostgresErrorCodes.InsufficientPrivilege => Refuse(plan, RuntimeFaults.DatabaseRightsMissing,
-            $"User '{plan.User}' may not create or write tables in the database: {e.MessageText}.", "user",
-            $"Make the user the owner of the database: ALTER DATABASE {plan.Database} OWNER TO {plan.User}."),
-        PostgresErrorCodes.CannotConnectNow => RefuseUnreachable(plan, e.MessageText),
-        _ => Refuse(plan, RuntimeFaults.DatabaseFailed,
+            RefuseLogin(options, e.MessageText),
+        PostgresErrorCodes.InvalidCatalogName => Refuse(options, RuntimeFaults.DatabaseMissing,
+            $"The server has no database '{options.Database}'.", "database",
+            $"Create the database with 'createdb --owner={options.User} {options.Database}', or correct the name."),
+        PostgresErrorCodes.InsufficientPrivilege => Refuse(options, RuntimeFaults.DatabaseRightsMissing,
+            $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
+            $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
+        PostgresErrorCodes.CannotConnectNow => RefuseUnreachable(options, e.MessageText),
+        _ => Refuse(options, RuntimeFaults.DatabaseFailed,
             $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
             "Read the server's log. The node needs a database that it may write."),
     };
 
-    private static FaultException ExplainFailure(PostgresPlan plan, NpgsqlException e)
+    private static FaultException ExplainFailure(PostgresOptions options, NpgsqlException e)
     {
         var cause = e.GetBaseException();
         if (cause is SocketException or TimeoutException)
-            return RefuseUnreachable(plan, cause.Message);
+            return RefuseUnreachable(options, cause.Message);
         if (cause is AuthenticationException || e.Message.Contains("SSL", StringComparison.Ordinal))
-            return Refuse(plan, RuntimeFaults.DatabaseTlsFailed,
+            return Refuse(options, RuntimeFaults.DatabaseTlsFailed,
                 $"The TLS connection to the server failed: {cause.Message.TrimEnd('.')}.", "tls",
                 "Set root-certificate to the root of the server's certificate. Set host to the name "
                     + "in that certificate. For a server on this machine, you can set tls = off instead.");
         if (e.Message.Contains("password", StringComparison.Ordinal))
-            return RefuseLogin(plan, "the server needs a password, but none is set");
-        return Refuse(plan, RuntimeFaults.DatabaseFailed,
+            return RefuseLogin(options, "the server needs a password, but none is set");
+        return Refuse(options, RuntimeFaults.DatabaseFailed,
             $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
             "Read the server's log. The node needs a database that it may write.");
     }
 
-    private static FaultException RefuseUnreachable(PostgresPlan plan, string reason) =>
-        Refuse(plan, PeerFaults.DatabaseUnreachable,
-            $"The database does not answer at {plan.Host}:{plan.Port}: {reason.TrimEnd('.')}.", "host",
+    private static FaultException RefuseUnreachable(PostgresOptions options, string reason) =>
+        Refuse(options, PeerFaults.DatabaseUnreachable,
+            $"The database does not answer at {options.Host}:{options.Port}: {reason.TrimEnd('.')}.", "host",
             "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
 
-    private static FaultException RefuseLogin(PostgresPlan plan, string reason) =>
-        Refuse(plan, RuntimeFaults.DatabaseLoginRefused,
-            $"The server refused the login of '{plan.User}': {reason.TrimEnd('.')}.",
-            plan.PasswordFile.Length > 0 ? "password-file" : "user",
+    private static FaultException RefuseLogin(PostgresOptions options, string reason) =>
+        Refuse(options, RuntimeFaults.DatabaseLoginRefused,
+            $"The server refused the login of '{options.User}': {reason.TrimEnd('.')}.",
+            options.PasswordFile.Length > 0 ? "password-file" : "user",
             "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "
                 + "user from this machine.");
 
-    private static FaultException Refuse(PostgresPlan plan, FaultNumber number, string what, string key, string fix) =>
-        new(new Fault(number, what, $"{plan.Place}.{key}", fix));
+    private static FaultException Refuse(
+        PostgresOptions options, FaultNumber number, string what, string key, string fix) =>
+        new(new Fault(number, what, $"{options.Place}.{key}", fix));
 
     /// <summary>Whether the database has no table.</summary>
     /// <exception cref="NpgsqlException">The database cannot be reached.</exception>
-    public static bool IsEmpty(PostgresPlan plan)
+    public static bool IsEmpty(PostgresOptions options)
     {
-        using var connection = new NpgsqlConnection(StringOf(plan));
+        using var connection = new NpgsqlConnection(StringOf(options));
         connection.Open();
         using var command = connection.Command(ListTables);
         return command.ExecuteScalar() is null;
@@ -181,15 +182,15 @@ public sealed class PostgresDatabase : StateDatabase
 
     internal override DbConnection CreateConnection() => new NpgsqlConnection(ConnectionString);
 
-    private static string StringOf(PostgresPlan plan) => new NpgsqlConnectionStringBuilder
+    private static string StringOf(PostgresOptions options) => new NpgsqlConnectionStringBuilder
     {
-        Host = plan.Host,
-        Port = plan.Port,
-        Database = plan.Database,
-        Username = plan.User,
-        Password = plan.PasswordFile.Length > 0 ? PrivateFile.ReadPassword(plan.PasswordFile) : null,
-        SslMode = plan.Tls ? SslMode.VerifyFull : SslMode.Disable,
-        RootCertificate = plan.RootCertificate.Length > 0 ? plan.RootCertificate : null,
+        Host = options.Host,
+        Port = options.Port,
+        Database = options.Database,
+        Username = options.User,
+        Password = options.PasswordFile.Length > 0 ? PrivateFile.ReadPassword(options.PasswordFile) : null,
+        SslMode = options.Tls ? SslMode.VerifyFull : SslMode.Disable,
+        RootCertificate = options.RootCertificate.Length > 0 ? options.RootCertificate : null,
         ApplicationName = "fedactors",
         Timeout = Seconds,
         CommandTimeout = 2 * Seconds,

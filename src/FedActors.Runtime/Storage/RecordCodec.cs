@@ -16,7 +16,7 @@ public sealed class RecordCodec
 {
     // Each part of a record gets its own buffer, and most parts are short. Protobuf's default is 4,096 bytes.
     private const int BufferBytes = 256;
-    private const int LargestScratch = 1 << 18;
+    private const int MaxScratchLength = 1 << 18;
 
     // A new stream doubles its array while it grows. Such large arrays cause full garbage collections.
     private static readonly ConcurrentBag<MemoryStream> Scratch = [];
@@ -117,7 +117,7 @@ public sealed class RecordCodec
         using (var output = new CodedOutputStream(stream, BufferBytes, leaveOpen: true))
             Write(output, record);
         var bytes = stream.ToArray();
-        if (stream.Capacity <= LargestScratch)
+        if (stream.Capacity <= MaxScratchLength)
             Scratch.Add(stream);
         return bytes;
     }

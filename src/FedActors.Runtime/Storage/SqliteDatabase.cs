@@ -14,7 +14,7 @@ public class SqliteDatabase : StateDatabase
     internal const string ProviderName = "SQLite.MS";
 
     // One megabyte. The next writes soon use less free space than this.
-    private const long LeastFreePages = 256;
+    private const long MinFreePages = 256;
 
     internal SqliteDatabase(string connectionString) : base(connectionString)
     {
@@ -66,7 +66,7 @@ public class SqliteDatabase : StateDatabase
     public override void Shrink(DbConnection connection)
     {
         using var count = connection.Command("PRAGMA freelist_count");
-        if ((long)count.ExecuteScalar()! < LeastFreePages)
+        if ((long)count.ExecuteScalar()! < MinFreePages)
             return;
         // Changing to FULL frees all pages in one pass. The time of incremental_vacuum grows with the square of their
         // number. Staying at FULL would move a model within the file in every round.

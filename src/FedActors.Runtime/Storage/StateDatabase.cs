@@ -41,9 +41,9 @@ public abstract class StateDatabase(string connectionString)
     /// <summary>Opens the database from a node file. Call this before any actor needs it.</summary>
     /// <param name="folder">The node's data folder, which holds the SQLite file.</param>
     /// <exception cref="FaultException">The database cannot be opened or written, or could lose data.</exception>
-    public static StateDatabase Open(StoragePlan plan, string folder)
+    public static StateDatabase Open(StorageOptions options, string folder)
     {
-        if (plan.Postgresql is { } server)
+        if (options.Postgresql is { } server)
             return PostgresDatabase.Open(server);
         return SqliteDatabase.Open(Path.Combine(folder, "state.db"));
     }

@@ -10,16 +10,16 @@ namespace FedActors.Runtime.Transport;
 public static class ClusterSection
 {
     /// <summary>Null if the node is in no cluster.</summary>
-    public static ClusterPlan? Read(HoconReader reader, bool isHub)
+    public static HubClusterOptions? Read(HoconReader reader, bool isHub)
     {
         var nodes = reader.Texts("nodes").Select(text => HostPort.Read(reader, "nodes", text))
             .OfType<HostPort>().Distinct().ToImmutableArray();
         var self = reader.Text("self", "") is { Length: > 0 } text ? HostPort.Read(reader, "self", text) : null;
-        var plan = new ClusterPlan(
+        var options = new HubClusterOptions(
             nodes, self ?? new HostPort("", 0), ReadListen(reader),
             reader.Duration("stable-after", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)),
             isHub ? ReadRoles(reader) : [ClusterRole.Hospital], isHub ? reader.Hospitals("hospitals") : []);
-        foreach (var member in plan.Hospitals.Where(member => !HospitalId.IsPlain(member.ToString())))
+        foreach (var member in options.Hospitals.Where(member => !HospitalId.IsPlain(member.ToString())))
             reader.Report(InputFaults.ValueOutOfRange, $"'{member}' is not a valid name for a site.",
                 "hospitals", "Write the name in the members file: 1 to 64 letters, digits, '-', '_' or '.'.");
         reader.Done();
@@ -32,7 +32,7 @@ public static class ClusterSection
                     : "A hub of 2 nodes is less reliable than a single node: if one node fails, the other has "
                         + "no majority and stops.",
                 "nodes", "List one node, or at least three.");
-        var leads = plan.Roles.Contains(ClusterRole.Coordinating);
+        var leads = options.Roles.Contains(ClusterRole.Coordinating);
         if (leads && (self is null || !nodes.Contains(self)))
             reader.Report(RuntimeFaults.NodeNotOfHub, $"'{self}' is not in the list of nodes.",
                 "self", "Write this node's own address, exactly as in nodes.");
@@ -42,7 +42,7 @@ public static class ClusterSection
                     ? "This node has no address in the cluster."
                     : $"'{self}' is the address of a node that may lead the hub, but this node may not.",
                 "self", "Write the host:port where the other nodes can reach this node.");
-        return plan;
+        return options;
     }
 
     /// <summary>Reads the key <c>listen</c>; empty if it is not set.</summary>

@@ -83,17 +83,17 @@ public static class HubCluster
     }
 
     /// <summary>
-    /// Joins the cluster. Nodes with the hub's key can join, and the hospitals that <paramref name="plan"/> names.
+    /// Joins the cluster. Nodes with the hub's key can join, and the hospitals that <paramref name="options"/> names.
     /// </summary>
     /// <param name="hospitalsAt">Where this node accepts hospitals; null if it does not.</param>
     public static void Join(
-        AkkaConfigurationBuilder akka, ClusterPlan plan, MemberIdentity identity, HostPort? hospitalsAt,
+        AkkaConfigurationBuilder akka, HubClusterOptions options, MemberIdentity identity, HostPort? hospitalsAt,
         TimeProvider clock)
     {
         // A hospital joins later, when the leader has said that it may.
-        var seedNodes = identity.Role == Role.Hub ? plan.Nodes : [];
+        var seedNodes = identity.Role == Role.Hub ? options.Nodes : [];
         var seeds = string.Join(", ", seedNodes.Select(node => $"\"{AddressOf(node)}\""));
-        var roles = string.Join(", ", plan.Roles
+        var roles = string.Join(", ", options.Roles
             .Concat(hospitalsAt is null ? [] : [$"{HospitalsAt}{hospitalsAt}"]).Select(role => $"\"{role}\""));
         var config = ConfigurationFactory.ParseString($$"""
             akka {
@@ -102,9 +102,9 @@ public static class HubCluster
                 log-remote-lifecycle-events = off
                 dot-netty.tcp {
                   transport-class = "{{typeof(ClusterTransport).FullName}}, FedActors.Runtime"
-                  hostname = "{{(plan.Listen.Length > 0 ? plan.Listen : plan.Self.Host)}}"
-                  public-hostname = "{{plan.Self.Host}}"
-                  port = {{plan.Self.Port}}
+                  hostname = "{{(options.Listen.Length > 0 ? options.Listen : options.Self.Host)}}"
+                  public-hostname = "{{options.Self.Host}}"
+                  port = {{options.Self.Port}}
                   enable-ssl = on
                   connection-timeout = 5s
                   # Otherwise two nodes could listen at one port, and each would get some of the connections.
@@ -123,14 +123,14 @@ public static class HubCluster
                 # stops, and its next start opens new connections.
                 shutdown-after-unsuccessful-join-seed-nodes = 60s
                 # Hospitals and aggregators do not lead and do not count for the majority.
-                role.{{ClusterRole.Coordinating}}.min-nr-of-members = {{plan.Nodes.Length / 2 + 1}}
+                role.{{ClusterRole.Coordinating}}.min-nr-of-members = {{options.Nodes.Length / 2 + 1}}
                 downing-provider-class = "Akka.Cluster.SBR.SplitBrainResolverProvider, Akka.Cluster"
                 # The term in the database fences a former leader. So its successor need not wait until it has stopped.
                 down-removal-margin = 500ms
                 split-brain-resolver {
                   active-strategy = keep-majority
                   keep-majority.role = "{{ClusterRole.Coordinating}}"
-                  stable-after = {{plan.StableAfter.TotalMilliseconds}}ms
+                  stable-after = {{options.StableAfter.TotalMilliseconds}}ms
                   # Otherwise a hospital that fails a few seconds after the leader would stop the whole cluster.
                   down-all-when-unstable = off
                 }
@@ -138,19 +138,19 @@ public static class HubCluster
             }
             """).WithFallback(Refusing).WithFallback(Lively).WithFallback(ClusterSingleton.DefaultConfig());
         akka.AddHocon(config, HoconAddMode.Prepend);
-        akka.AddSetup(Tls(new Admission(identity, IsWelcome, clock)));
+        akka.AddSetup(Tls(new PeerAuthorization(identity, IsWelcome, clock)));
 
         // A hospital does not know which hospitals the hub admits. So it accepts all hospitals of the federation.
         bool IsWelcome(Membership.Member peer)
         {
             if (peer.Role != Role.Hospital)
                 return peer.Role == Role.Hub;
-            return identity.Role != Role.Hub || plan.Hospitals.Contains(new HospitalId(peer.Name));
+            return identity.Role != Role.Hub || options.Hospitals.Contains(new HospitalId(peer.Name));
         }
     }
 
     // Akka keeps the certificate of the node's start. The other nodes accept it while the members file lists its key.
-    private static DotNettySslSetup Tls(Admission admission) => new(
+    private static DotNettySslSetup Tls(PeerAuthorization admission) => new(
         Certificates.PrepareForTls(admission.Identity.Certificate, admission.Identity.TlsKey),
         suppressValidation: false, requireMutualAuthentication: true, validateCertificateHostname: false,
         (certificate, _, peer, _, log) =>

@@ -7,23 +7,23 @@ namespace FedActors.Runtime.Transport;
 /// <summary>The proxy between a hospital and its hub, and the login. The node file wins over the system's settings.
 /// </summary>
 /// <exception cref="Protocol.Faults.FaultException">FA-7136: the proxy's password cannot be read.</exception>
-public sealed class HubProxy(ProxyPlan plan) : IWebProxy, ICredentials
+public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
 {
-    private readonly NetworkCredential? _login = plan.User.Length == 0 ? null
-        : new(plan.User, plan.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(plan.PasswordFile));
+    private readonly NetworkCredential? _login = options.User.Length == 0 ? null
+        : new(options.User, options.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(options.PasswordFile));
 
     private volatile bool _isBasicOnly, _hasTriedAnother;
 
     /// <summary>The setting that names the proxy.</summary>
-    public string Setting => plan.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address";
+    public string Setting => options.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address";
 
     public ICredentials? Credentials { get => this; set => throw new NotSupportedException(); }
 
     public Uri? GetProxy(Uri destination)
     {
-        if (plan.IsNone)
+        if (options.IsNone)
             return null;
-        if (plan.Address is { } own)
+        if (options.Address is { } own)
             return own;
         // .NET does not know the usual form *.
         var bypassed = Environment.GetEnvironmentVariable("no_proxy") ?? Environment.GetEnvironmentVariable("NO_PROXY");
@@ -40,7 +40,7 @@ public sealed class HubProxy(ProxyPlan plan) : IWebProxy, ICredentials
         if (_isBasicOnly && !isBasic)
             return null;
         var login = _login;
-        if (plan.Address is null)
+        if (options.Address is null)
             login ??= HttpClient.DefaultProxy.Credentials?.GetCredential(uri, authType);
         _hasTriedAnother |= login is not null && !isBasic;
         return login;

@@ -17,12 +17,12 @@ public static class HubTls
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Accepts only the hub of a member's newest members file.</summary>
-    public static Admission AdmitHub(MemberIdentity own, TimeProvider clock) =>
+    public static PeerAuthorization AdmitHub(MemberIdentity own, TimeProvider clock) =>
         new(own, member => member.Role == Role.Hub, clock);
 
     /// <summary>A client with its own connections, and without a time limit.</summary>
     public static HttpClient CreateClient(
-        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyPlan proxy)
+        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyOptions proxy)
     {
         var handler = CreateHandler(own, root, isHub, proxy);
         return new HttpClient(proxy.Intercept?.Invoke(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
@@ -30,7 +30,7 @@ public static class HubTls
 
     /// <summary>Holds connections that several clients can share.</summary>
     public static SocketsHttpHandler CreateHandler(
-        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyPlan proxy) =>
+        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyOptions proxy) =>
         new()
         {
             AllowAutoRedirect = false,
@@ -49,12 +49,13 @@ public static class HubTls
         };
 
     // An answer may take long, so a request has no time limit. Only keep-alive probes show that the hub has vanished.
-    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
+    private static async ValueTask<Stream> ConnectAsync(
+        SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(context.DnsEndPoint, cancel);
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
             KeepAlive.Enable(socket);
             return new NetworkStream(socket, ownsSocket: true);
         }

@@ -7,7 +7,7 @@ public static class KeepAlive
 {
     private const int SecondsBeforeProbes = 10;
     private const int SecondsBetweenProbes = 5;
-    private const int MostProbes = 3;
+    private const int MaxProbes = 3;
 
     /// <summary>An idle connection then fails after 25 seconds, unless the other machine answers the probes.</summary>
     /// <param name="socket">Of TCP. If it listens, its connections inherit the setting.</param>
@@ -16,6 +16,6 @@ public static class KeepAlive
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, SecondsBeforeProbes);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, SecondsBetweenProbes);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, MostProbes);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, MaxProbes);
     }
 }

@@ -13,14 +13,14 @@ namespace FedActors.Runtime.Transport;
 /// </summary>
 public sealed class MembershipClient : IDisposable
 {
-    private const int LongestAnswer = 16 << 20;
+    private const int MaxAnswerLength = 16 << 20;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly HttpClient _http;
 
     /// <summary>A client for an admitted member.</summary>
-    public MembershipClient(MemberIdentity identity, ProxyPlan proxy, TimeProvider clock)
+    public MembershipClient(MemberIdentity identity, ProxyOptions proxy, TimeProvider clock)
         : this(ShowCertificate(identity), identity.Members.Root, proxy, clock)
     {
     }
@@ -31,10 +31,10 @@ public sealed class MembershipClient : IDisposable
     {
         _http = http;
         _http.Timeout = Timeout;
-        _http.MaxResponseContentBufferSize = LongestAnswer;
+        _http.MaxResponseContentBufferSize = MaxAnswerLength;
     }
 
-    private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyPlan proxy, TimeProvider clock)
+    private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyOptions proxy, TimeProvider clock)
         : this(HubTls.CreateClient(own, root, shown => IsHub(shown, root, clock), proxy))
     {
     }
@@ -47,8 +47,8 @@ public sealed class MembershipClient : IDisposable
     /// <exception cref="FaultException">FA-7101, exit code 5: the hub cannot be reached. FA-7204: the invitation is
     /// used. FA-7013: the hub's members file is forged.</exception>
     public static async Task<bool> JoinAsync(
-        IdentityFolder folder, IReadOnlyList<HostPort> hubs, ProxyPlan proxy, TimeProvider clock,
-        CancellationToken cancel)
+        IdentityFolder folder, IReadOnlyList<HostPort> hubs, ProxyOptions proxy, TimeProvider clock,
+        CancellationToken cancellationToken)
     {
         var imported = folder.ReadMembers();
         if (imported is not null)
@@ -62,17 +62,18 @@ public sealed class MembershipClient : IDisposable
         var request = MembershipJson.Write(folder.ReadRequest());
         if (hubs.Count == 0)
             hubs = [.. invitation.Hubs.Union(imported?.List.Hubs ?? [])];
-        if (await client.AskAsync(hubs, "join", request, cancel) is { } file)
+        if (await client.AskAsync(hubs, "join", request, cancellationToken) is { } file)
             folder.Import(file, "the hub's answer");
         return !folder.IsWaiting;
     }
 
     /// <summary>Fetches and accepts the members file of the first node that answers, if that file is newer.</summary>
     /// <exception cref="FaultException">FA-7101, or as <see cref="MemberIdentity.Accept"/>.</exception>
-    public async Task RefreshAsync(MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancel)
+    public async Task RefreshAsync(
+        MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancellationToken)
     {
         // The hub sends any other file than this one. So a fork shows, whatever its version.
-        if (await AskAsync(hubs, $"members?known={identity.Members.Id}", body: null, cancel) is not { } file)
+        if (await AskAsync(hubs, $"members?known={identity.Members.Id}", body: null, cancellationToken) is not { } file)
             return;
         try
         {
@@ -92,13 +93,13 @@ public sealed class MembershipClient : IDisposable
 
     private static Func<X509Certificate2> ShowCertificate(MemberIdentity identity)
     {
-        var own = new OwnCertificate(identity);
+        var own = new LocalCertificate(identity);
         return () => own.Newest.TargetCertificate;
     }
 
     // Returns a members file, or null if the hub has none for this member.
     private async Task<byte[]?> AskAsync(
-        IReadOnlyList<HostPort> hubs, string path, byte[]? body, CancellationToken cancel)
+        IReadOnlyList<HostPort> hubs, string path, byte[]? body, CancellationToken cancellationToken)
     {
         var reason = "";
         foreach (var hub in hubs)
@@ -110,9 +111,9 @@ public sealed class MembershipClient : IDisposable
                 request.Content = new ByteArrayContent(body);
             try
             {
-                using var response = await _http.SendAsync(request, cancel);
+                using var response = await _http.SendAsync(request, cancellationToken);
                 if (response.StatusCode == HttpStatusCode.OK)
-                    return await response.Content.ReadAsByteArrayAsync(cancel);
+                    return await response.Content.ReadAsByteArrayAsync(cancellationToken);
                 if (response.IsSuccessStatusCode)
                     return null;
                 if (response.StatusCode == HttpStatusCode.Conflict)
@@ -129,7 +130,7 @@ public sealed class MembershipClient : IDisposable
             {
                 reason = Explain(e);
             }
-            catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
                 reason = "The hub does not answer in time.";
             }

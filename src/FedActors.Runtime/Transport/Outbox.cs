@@ -13,7 +13,7 @@ namespace FedActors.Runtime.Transport;
 public sealed class Outbox(bool keepsLast, int limit)
 {
     /// <summary>The most bytes at a hospital's end. The hub could ask for long answers, and confirm none.</summary>
-    public const int MostBytes = 64 << 20;
+    public const int MaxBytes = 64 << 20;
 
     // With the largest piece, still less than Akka's limit of 128,000 bytes for a frame.
     private const int BatchBytes = 100_000;
@@ -104,7 +104,7 @@ public sealed class Outbox(bool keepsLast, int limit)
         }
         if (_entries.Count > limit)
             _entries.RemoveRange(0, _entries.Count - limit);
-        for (var bytes = _entries.Sum(entry => (long)entry.Bytes); bytes > MostBytes; _entries.RemoveAt(0))
+        for (var bytes = _entries.Sum(entry => (long)entry.Bytes); bytes > MaxBytes; _entries.RemoveAt(0))
             bytes -= _entries[0].Bytes;
         _closed.IntersectWith(later);
     }

@@ -11,7 +11,7 @@ namespace FedActors.Runtime.Transport;
 /// <param name="isHospital">Whether this end started the session, as a hospital does.</param>
 /// <param name="cap">The size limit in bytes for a message from the other end.</param>
 public sealed class SessionEndpoint(
-    Digest session, HospitalId hospital, bool isHospital, SiteKey key, SitePublicKey peer, int cap)
+    Digest session, HospitalId hospital, bool isHospital, SigningKey key, SigningPublicKey peer, int cap)
 {
     private ArrayBufferWriter<byte> _whole = new();
     private int _nextPart;

@@ -15,12 +15,12 @@ namespace FedActors.Runtime.Transport;
 ///      │ ◀───────────── or VersionRefused ──── │
 ///      │ ── Posted (first: Attach) ──────────▶ │   signed messages, numbered without a gap
 ///      │ ◀───────────────────────── Heard ──── │
-///      │ ── MailWanted ──────────────────────▶ │   the hub waits until it has a message
+///      │ ── MailRequested ──────────────────────▶ │   the hub waits until it has a message
 ///      │ ◀────────────────────────── Mail ──── │   signed messages, repeated until the next question confirms them
 ///      │ ◀──────── Broken or NotLeading ────── │   in reply to any question
 /// </code>
 /// TLS proves that a peer belongs to the federation. The signature proves who sent a message, on any connection. Two
-/// nodes of a hub use the same envelopes, and confirm them with <see cref="Pulse"/>.
+/// nodes of a hub use the same envelopes, and confirm them with <see cref="Heartbeat"/>.
 /// </summary>
 public static class SessionProtocol
 {
@@ -61,14 +61,15 @@ public static class SessionProtocol
     public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : ISessionQuestion;
 
     /// <summary>Hub → hospital. All messages up to this number have arrived.</summary>
-    public sealed record Heard(long Number) : IWireMessage;
+    public sealed record Acknowledged(long Number) : IWireMessage;
 
     /// <summary>
     /// Hospital → hub. All messages up to <paramref name="Heard"/> have arrived. The hub sends the next ones, and waits
     /// for them if there are none.
     /// </summary>
     /// <param name="Wait">How long the hub waits at most. The hub may choose a shorter time.</param>
-    public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : ISessionQuestion
+    public sealed record MailRequested(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait)
+        : ISessionQuestion
     {
         /// <summary>The hospital's software. A hub that starts again hears no <see cref="SessionHello"/>.</summary>
         public string Version { get; init; } = "";
@@ -137,7 +138,7 @@ public static class SessionProtocol
 
     /// <summary>Hub → hospital, within a conversation. Upload the <see cref="Payload"/> that your message has named.
     /// </summary>
-    public sealed record FileWanted(Digest File) : IWireMessage;
+    public sealed record FileRequested(Digest File) : IWireMessage;
 
     /// <summary>Hospital → hub. The first message of a session. Contains the hospital's nonce.</summary>
     public sealed record Attach(Digest Nonce) : IWireMessage;
@@ -145,7 +146,7 @@ public static class SessionProtocol
     /// <summary>
     /// Between two nodes of a hub, every second. All messages up to <paramref name="Heard"/> have arrived.
     /// </summary>
-    public sealed record Pulse(long Heard) : IWireMessage;
+    public sealed record Heartbeat(long Heard) : IWireMessage;
 
     public static Digest NewNonce(IRandomSource random)
     {

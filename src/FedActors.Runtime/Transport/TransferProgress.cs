@@ -11,7 +11,7 @@ namespace FedActors.Runtime.Transport;
 public sealed class TransferProgress(string activity, Action<string> say, TimeProvider clock)
 {
     private const long Megabyte = 1_000_000;
-    private const long LeastBytes = 10 * Megabyte;
+    private const long MinBytes = 10 * Megabyte;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -22,7 +22,7 @@ public sealed class TransferProgress(string activity, Action<string> say, TimePr
     public void Report(long done, long total)
     {
         var isDue = _saidAt is not { } last || done == total || clock.GetElapsedTime(last) >= Interval;
-        if (total < LeastBytes || !isDue)
+        if (total < MinBytes || !isDue)
             return;
         _saidAt = clock.GetTimestamp();
         say(string.Create(CultureInfo.InvariantCulture, $"{activity}: {done / Megabyte} of {total / Megabyte} MB"));

@@ -17,13 +17,13 @@ public static class WireSchema
             "Session", "Hospital", "IsUp", "Number", "Conversation", "Manifest", "Part", "Parts", "Bytes", "Signature"),
         Message<Attach>("attach/1", "Nonce"),
         Message<Posted>("posted/1", "Hospital", "Messages"),
-        Message<Heard>("heard/1", "Number"),
-        Message<MailWanted>("mail-wanted/1", "Hospital", "Session", "Heard", "Wait", "Signature", "Version"),
+        Message<Acknowledged>("heard/1", "Number"),
+        Message<MailRequested>("mail-wanted/1", "Hospital", "Session", "Heard", "Wait", "Signature", "Version"),
         Message<Mail>("mail/1", "Messages", "MembersVersion"),
         Message<Broken>("broken/1", "Session"),
         Message<NotLeading>("not-leading/1"),
-        Message<FileWanted>("file-wanted/1", "File"),
-        Message<Pulse>("pulse/1", "Heard"),
+        Message<FileRequested>("file-wanted/1", "File"),
+        Message<Heartbeat>("pulse/1", "Heard"),
 
         .. ProtocolRecords.Lines,
     ]);

@@ -24,9 +24,9 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
     private static readonly FrozenSet<Type> Bare =
     [
         typeof(SessionProtocol.SessionHello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted),
-        typeof(SessionProtocol.Heard), typeof(SessionProtocol.VersionRefused),
-        typeof(SessionProtocol.MailWanted), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
-        typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Pulse),
+        typeof(SessionProtocol.Acknowledged), typeof(SessionProtocol.VersionRefused),
+        typeof(SessionProtocol.MailRequested), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
+        typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Heartbeat),
     ];
 
     // The hub sends the same long lists of keys and signatures to all hospitals. It encodes and stores them once.

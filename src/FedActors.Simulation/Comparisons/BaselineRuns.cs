@@ -18,8 +18,8 @@ using FedActors.Tables.Patients;
 namespace FedActors.Simulation.Comparisons;
 
 /// <summary>Runs a <see cref="BaselineJob"/> at each hospital alone, and at one hospital that has all patients. For a
-/// job with noise, the hospitals also run it together. Each model is tested on all test patients. For survival, the
-/// pooled fit is stratified by hospital.</summary>
+/// job with differential privacy, the hospitals also run it together. Each model is tested on all test patients. For
+/// survival, the pooled fit is stratified by hospital.</summary>
 /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
 public sealed class BaselineRuns(FederatedData data, TrainableModel model, double threshold = 0.5)
 {
@@ -35,21 +35,21 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
     /// <summary>Begins the runs of a simulated job.</summary>
     /// <param name="folder">Where a script may work.</param>
     public static Task<Baselines> StartAsync(
-        SimulatedTraining job, double threshold, string folder, CancellationToken cancel)
+        SimulatedTraining job, double threshold, string folder, CancellationToken cancellationToken)
     {
         var runs = new BaselineRuns(job.Data, job.Model, threshold)
         {
             Start = job.Opened.Start ?? GlobalModel.None,
             OpenTrainer = job.Opened.IsBuiltIn ? null : Open,
         };
-        return runs.RunAsync(cancel);
+        return runs.RunAsync(cancellationToken);
 
         ITrainer Open(HospitalData own) => job.OpenTrainer(
-            own, Records.All(job.Data.TestRecords), Path.Combine(folder, $"compare-{own.Hospital.FileName}"));
+            own, PatientRecords.All(job.Data.TestRecords), Path.Combine(folder, $"compare-{own.Hospital.FileName}"));
     }
 
     /// <summary>Trains and tests all models. If a run gives no model, its metrics say why.</summary>
-    public async Task<Baselines> RunAsync(CancellationToken cancel)
+    public async Task<Baselines> RunAsync(CancellationToken cancellationToken)
     {
         // The runs with all patients take the longest, so they start first. An exact fit is the same in both.
         List<HospitalData[]> runs = [[Pool()], .. data.Hospitals.Select(one => new[] { one })];
@@ -61,7 +61,8 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         // In the thread pool, the runs would hold up the federation. Scripts would compete, for example for a GPU.
         var threads = Enumerable.Range(0, OpenTrainer is null ? Environment.ProcessorCount : 1);
         await Task.WhenAll(threads.Select(
-            _ => Task.Factory.StartNew(Work, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+            _ => Task.Factory.StartNew(
+                Work, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
         var own = models[^data.Hospitals.Length..];
         var pooled = models[^(own.Length + 1)];
         var alone = data.Hospitals.Zip(own, (hospital, tested) => Baselines.Label(hospital, tested.Metrics));
@@ -74,18 +75,18 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
         void Work()
         {
             while (Interlocked.Increment(ref next) is var at && at < models.Length)
-                models[at] = DirectRun.Wait(TryRunAsync(runs[at], cancel));
+                models[at] = InMemoryRun.Wait(TryRunAsync(runs[at], cancellationToken));
         }
     }
 
     internal HospitalData Pool() =>
         new(new HospitalId("all"), PatientTable.Concat([.. data.Hospitals.Select(one => one.Train)]), data.Test)
         {
-            TrainRecords = Records.All(data.Hospitals.Select(one => one.TrainRecords!)),
-            ValidationRecords = Records.All(data.Hospitals.Select(one => one.ValidationRecords!)),
+            TrainRecords = PatientRecords.All(data.Hospitals.Select(one => one.TrainRecords!)),
+            ValidationRecords = PatientRecords.All(data.Hospitals.Select(one => one.ValidationRecords!)),
         };
 
-    internal async ValueTask<Tested> TryRunAsync(HospitalData[] hospitals, CancellationToken cancel)
+    internal async ValueTask<Tested> TryRunAsync(HospitalData[] hospitals, CancellationToken cancellationToken)
     {
         var trainers = new List<ITrainer>();
         try
@@ -99,13 +100,13 @@ public sealed class BaselineRuns(FederatedData data, TrainableModel model, doubl
             }
             var run = _job.Open(sample.Rows);
             // The job's first weights fit only the job's scales.
-            var state = DirectRun.Run(run, _job.HasOwnScales ? GlobalModel.None : Start, patients, cancel);
+            var state = InMemoryRun.Run(run, _job.HasOwnScales ? GlobalModel.None : Start, patients, cancellationToken);
             if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(DeniesFit) is { } warning)
                 return new Tested(Fail($"{warning}"));
 
             var weights = state.Weights.As(model.Facts.Layout);
-            await trainers[0].PrepareAsync(_job.Model, cancel);
-            var rows = await trainers[0].PredictAsync(weights.ParameterBytes(), cancel);
+            await trainers[0].PrepareAsync(_job.Model, cancellationToken);
+            var rows = await trainers[0].PredictAsync(weights.ParameterBytes(), cancellationToken);
             var metrics = ComparedMetrics.Of(rows, threshold) ?? Fail("The script measured nothing for this model.");
             return new Tested(metrics, rows) { Parameters = [.. weights.Parameters] };
         }

@@ -11,7 +11,8 @@ public sealed record Baselines(ComparedMetrics Pooled, AloneSummary Alone, Compa
     /// <summary>Empty unless there is a pooled model with the scales of the federated one.</summary>
     public ImmutableArray<double> PooledParameters { get; init; } = [];
 
-    /// <summary>Of the model that the hospitals would train together without noise; null if the job has none.</summary>
+    /// <summary>Of the model that the hospitals would train together without differential privacy; null if the job has
+    /// none.</summary>
     public ComparedMetrics? WithoutNoise { get; init; }
 
     /// <summary>For a run without a comparison.</summary>

@@ -13,14 +13,14 @@ public sealed record FederationSetup
 {
     /// <summary>The most hospitals that mask their vectors. The work of masks grows with the square of their number.
     /// </summary>
-    public const int MostMasked = 32;
+    public const int MaxMasked = 32;
 
     /// <summary>Builds the job's analysis at the hospitals.</summary>
     public AnalysisFactory Analyses { get; init; } = AnalysisCatalog.BuiltIn.Create;
 
     public SimulationStorage Storage { get; init; } = SimulationStorage.InMemory;
 
-    /// <summary>The hospitals' policies and ledgers. A job with noise needs them.</summary>
+    /// <summary>The hospitals' policies and ledgers. A job with differential privacy needs them.</summary>
     public SimulatedPrivacy Privacy { get; init; } = SimulatedPrivacy.None;
 
     /// <summary>The weights that the job starts from; null if it names none.</summary>
@@ -36,5 +36,5 @@ public sealed record FederationSetup
     public bool? Masks { get; init; }
 
     /// <summary>Whether so many hospitals mask and sign, unless <see cref="Masks"/> decides.</summary>
-    public static bool UsesMasks(int hospitals) => hospitals is >= Thresholds.LeastHospitals and <= MostMasked;
+    public static bool UsesMasks(int hospitals) => hospitals is >= Thresholds.MinHospitals and <= MaxMasked;
 }

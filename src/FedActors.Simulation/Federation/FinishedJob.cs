@@ -11,5 +11,5 @@ namespace FedActors.Simulation.Federation;
 public sealed record FinishedJob(JobResult Result, GlobalModel Weights, ImmutableArray<RoundRecord> Rounds)
 {
     /// <summary>The job's last state; null if an earlier run has finished the job.</summary>
-    public State? State { get; init; }
+    public AnalysisState? State { get; init; }
 }

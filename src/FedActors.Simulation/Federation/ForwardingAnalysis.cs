@@ -8,24 +8,24 @@ namespace FedActors.Simulation.Federation;
 /// </summary>
 internal abstract class ForwardingAnalysis(IAnalysis inner) : IAnalysis
 {
-    public Disclosure Limits => inner.Limits;
+    public AnalysisLimits Limits => inner.Limits;
 
-    public VectorLengths Longest => inner.Longest;
+    public MaxVectorLengths MaxVectorLengths => inner.MaxVectorLengths;
 
     public IJobModel? Model => inner.Model;
 
-    public IHeir? Heir => inner.Heir;
+    public IWarmStart? WarmStart => inner.WarmStart;
 
     public IEnumerable<Fault> FindFaults(int hospitals) => inner.FindFaults(hospitals);
 
-    public State Start(State before) => inner.Start(before);
+    public AnalysisState Start(AnalysisState before) => inner.Start(before);
 
-    public Step? NextStep(State state) => inner.NextStep(state);
+    public Step? NextStep(AnalysisState state) => inner.NextStep(state);
 
-    public virtual State Update(State state, OpenSum sum) => inner.Update(state, sum);
+    public virtual AnalysisState Update(AnalysisState state, DecryptedSum sum) => inner.Update(state, sum);
 
-    public JobResult Finish(State state, JobResult result) => inner.Finish(state, result);
+    public JobResult Finish(AnalysisState state, JobResult result) => inner.Finish(state, result);
 
-    public virtual JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
+    public virtual JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
         inner.Review(state, result, rounds);
 }

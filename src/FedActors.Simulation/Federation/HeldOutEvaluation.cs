@@ -21,7 +21,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ModelDesign, Patie
         ? JsonSerializer.Deserialize<Metrics>(figure.Details, MetricsJson.Compact)
         : null;
 
-    public override State Update(State state, OpenSum sum)
+    public override AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var next = base.Update(state, sum);
         if (NextStep(state) is not { Iteration: > 0 } step || TrainableModel.Find(step.Model) is not { } model)

@@ -37,9 +37,9 @@ public sealed class InProcessFederation : IAsyncDisposable
     private readonly IReadOnlyDictionary<HospitalId, IHospitalData> _patients;
     private readonly StudyReader _reader;
     private readonly SimulatedStudy _study;
-    private readonly ThrowawayConsortium _consortium;
+    private readonly EphemeralKeys _keys;
     private readonly bool _usesMasks;
-    private readonly SharedUpdates _folds;
+    private readonly SharedJobHistory _folds;
     private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ActorSystem _system;
@@ -53,15 +53,15 @@ public sealed class InProcessFederation : IAsyncDisposable
         CompiledJob job, IReadOnlyDictionary<HospitalId, IHospitalData> hospitals, FederationSetup setup)
     {
         var context = JobContext.Read(job);
-        _setup = setup with { Analyses = EarlierModel.Continue(context, setup.Analyses) };
+        _setup = setup with { Analyses = WarmStartModel.Continue(context, setup.Analyses) };
         _patients = hospitals;
         ImmutableArray<HospitalId> roster = [.. hospitals.Keys.Order()];
         _reader = new StudyReader(_setup.Analyses);
         _study = new SimulatedStudy(WithLongDeadlines(context), roster, _reader);
-        _consortium = ThrowawayConsortium.Of(roster, _study.Researcher);
+        _keys = EphemeralKeys.Of(roster, _study.Researcher);
         _usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
-        _folds = new SharedUpdates(_study.JobName, setup.Storage.Hospitals, history => _follower.Tell(history));
-        _hospitals = new SimulatedHospitals(_agents, _study, haveBooks: _usesMasks, setup.Outages, Restart);
+        _folds = new SharedJobHistory(_study.JobName, setup.Storage.Hospitals, history => _follower.Tell(history));
+        _hospitals = new SimulatedHospitals(_agents, _study, haveStudyLogs: _usesMasks, setup.Outages, Restart);
         _system = SimulationSystem.Create(setup.Storage.Hub);
         foreach (var hospital in roster)
             _agents[hospital] = StartHospital(hospital, $"hospital-{hospital.FileName}");
@@ -81,24 +81,25 @@ public sealed class InProcessFederation : IAsyncDisposable
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public static async Task<FinishedJob> AnalyseAsync(
         CompiledJob job, IReadOnlyDictionary<HospitalId, IHospitalData> hospitals, FederationSetup? setup = null,
-        CancellationToken cancel = default)
+        CancellationToken cancellationToken = default)
     {
         await using var federation = Start(job, hospitals, setup);
-        return await federation.RunAsync(_ => { }, cancel);
+        return await federation.RunAsync(_ => { }, cancellationToken);
     }
 
     /// <summary>Completes when every hospital has started. Only benchmarks need to wait for this.</summary>
-    public Task StandAsync(CancellationToken cancel) =>
-        Task.WhenAll(_agents.Values.Select(hospital => hospital.Ask<ActorIdentity>(new Identify(null), cancel)));
+    public Task StandAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(
+            _agents.Values.Select(hospital => hospital.Ask<ActorIdentity>(new Identify(null), cancellationToken)));
 
     /// <summary>Starts the hub, submits the job, and waits until it is done. The job continues from the end of the
     /// journal. Call this once.</summary>
     /// <param name="watch">Receives the news, one at a time.</param>
     /// <exception cref="FaultException">The journal holds another job, or the job cannot continue.</exception>
-    public async Task<FinishedJob> RunAsync(Action<FederationNews> watch, CancellationToken cancel)
+    public async Task<FinishedJob> RunAsync(Action<FederationProgress> watch, CancellationToken cancellationToken)
     {
-        await using var cancellation = cancel.Register(() => _end.TrySetCanceled(cancel));
-        Action<FederationNews> collect = CollectGarbage;
+        await using var cancellation = cancellationToken.Register(() => _end.TrySetCanceled(cancellationToken));
+        Action<FederationProgress> collect = CollectGarbage;
         _follower = _system.ActorOf(Props.Create<JobFollower>(watch + collect, _end), "follower");
         _scheduler = StartHub();
         _follower.Tell(new JobFollower.WatchAll([_scheduler, .. _agents.Values]));
@@ -107,16 +108,16 @@ public sealed class InProcessFederation : IAsyncDisposable
         var wasDone = await FindJobAsync() is { Stage: JobStage.Done };
         await SubmitAsync();
         var fault = wasDone ? null : (await _end.Task).Fault;
-        var question = new SchedulerProtocol.Ask(_study.JobName, new JobProtocol.RecordsWanted());
+        var question = new SchedulerProtocol.Ask(_study.JobName, new JobProtocol.RecordsRequested());
         var records = await AskAsync<JobProtocol.JobRecords>(question);
         if (fault is not null && fault.Number != SumFaults.EndedBySum)
-            throw new FaultException(_setup.Privacy.Explain(Reveal(fault, records.Letters)));
+            throw new FaultException(_setup.Privacy.Explain(Reveal(fault, records.Progress)));
 
         var finished = await OpenAsync(records);
 
         // No hospital has folded a sum, if the hub had the result already.
         if (_folds.Newest is null)
-            watch(new FederationNews.Started(finished.Rounds));
+            watch(new FederationProgress.Started(finished.Rounds));
         return finished with { State = _folds.Newest?.State };
     }
 
@@ -141,7 +142,7 @@ public sealed class InProcessFederation : IAsyncDisposable
 
     private IActorRef StartHospital(HospitalId hospital, string actorName)
     {
-        var security = _consortium.SecurityOf(hospital);
+        var security = _keys.SecurityOf(hospital);
         var site = new HospitalSite(hospital, _patients[hospital], security, CreateAnalysis)
         {
             Store = _setup.Storage.Hospitals,
@@ -153,13 +154,14 @@ public sealed class InProcessFederation : IAsyncDisposable
         };
         if (_usesMasks)
         {
-            var book = _study.Approve(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
-            site = site with { Studies = new SiteStudies(book, _reader, TimeProvider.System), Releases = _hospitals };
+            var studyLog = _study.Approve(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
+            site = site
+                with { Studies = new HospitalStudies(studyLog, _reader, TimeProvider.System), Releases = _hospitals };
         }
         else
         {
-            var permit = new Permit(_study.Study, _study.Job, Snapshot: default);
-            site = site with { FixedPermit = permit, Protect = () => new NoProtection() };
+            var authorization = new JobAuthorization(_study.Study, _study.Job, Snapshot: default);
+            site = site with { FixedAuthorization = authorization, Protect = () => new NoProtection() };
         }
         return _system.ActorOf(HospitalAgent.Props(site, MemoryJournal), actorName);
     }
@@ -176,7 +178,7 @@ public sealed class InProcessFederation : IAsyncDisposable
     private IActorRef StartHub()
     {
         var blobs = _system.ActorOf(BlobStore.Props(_setup.Storage.Hub), "blobs");
-        var context = new HubContext(_hospitals, _consortium.Hub)
+        var context = new HubContext(_hospitals, _keys.Hub)
         {
             FirstPause = TimeSpan.Zero,
             KeptSumBytes = 0,
@@ -194,9 +196,9 @@ public sealed class InProcessFederation : IAsyncDisposable
         return _usesMasks ? analysis : new UnmaskedAnalysis(analysis);
     }
 
-    private void CollectGarbage(FederationNews news)
+    private void CollectGarbage(FederationProgress progress)
     {
-        if (news is FederationNews.RoundEnded ended && ended.Round.BytesDown / _patients.Count > LargeSumBytes)
+        if (progress is FederationProgress.RoundEnded ended && ended.Round.BytesDown / _patients.Count > LargeSumBytes)
             GC.Collect(2, GCCollectionMode.Forced, blocking: true);
     }
 
@@ -208,16 +210,16 @@ public sealed class InProcessFederation : IAsyncDisposable
 
     private async Task<ScheduledJob?> FindJobAsync()
     {
-        var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted());
+        var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested());
         return view.Jobs.Select(one => one.Job).FirstOrDefault(job => job.Name == _study.JobName);
     }
 
-    private Fault Reveal(Fault fault, ImmutableArray<Letter> letters)
+    private Fault Reveal(Fault fault, ImmutableArray<EncryptedProgress> progress)
     {
         using var reader = SimulatedStudy.CreateReaderKey();
-        var box = new LetterBox(_study.Job.Hash);
-        box.Open(letters, reader, _consortium.Hub.Roster);
-        return box.Reveal(fault);
+        var inbox = new ProgressInbox(_study.Job.Hash);
+        inbox.Open(progress, reader, _keys.Hub.Roster);
+        return inbox.Reveal(fault);
     }
 
     // The researcher decrypts the result. It has never left this process, so she checks no signature.
@@ -245,7 +247,7 @@ public sealed class InProcessFederation : IAsyncDisposable
     {
         if (payload.IsInMemory)
             return payload;
-        var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobWanted(payload.File!.Value));
+        var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobRequested(payload.File!.Value));
         return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
     }
 

@@ -19,7 +19,7 @@ internal sealed class JobFollower : ReceiveActor
     /// <summary>Run → follower. The run stops this agent on purpose.</summary>
     public sealed record Replaced(IActorRef Crashed, IActorRef Restarted);
 
-    private readonly Action<FederationNews> _watch;
+    private readonly Action<FederationProgress> _watch;
     private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end;
     private readonly List<CommittedSum> _committed = [];
     private ImmutableList<RoundRecord> _folded = [];
@@ -28,7 +28,7 @@ internal sealed class JobFollower : ReceiveActor
 
     /// <param name="watch">Receives the news, one at a time.</param>
     /// <param name="end">Fails if the job cannot go on.</param>
-    public JobFollower(Action<FederationNews> watch, TaskCompletionSource<SchedulerEvent.JobEnded> end)
+    public JobFollower(Action<FederationProgress> watch, TaskCompletionSource<SchedulerEvent.JobEnded> end)
     {
         _watch = watch;
         _end = end;
@@ -73,7 +73,7 @@ internal sealed class JobFollower : ReceiveActor
                 _committed.Add(reported.Record);
                 break;
             case JobProtocol.AttemptReported attempt:
-                _watch(new FederationNews.AttemptLost(attempt.Id, attempt.Number, attempt.Reason));
+                _watch(new FederationProgress.AttemptLost(attempt.Id, attempt.Number, attempt.Reason));
                 break;
             case JobProtocol.JobFailed failed when failed.Fault.Number == FileFaults.JournalFailed:
                 LoseJournal(failed.Fault.What);
@@ -88,10 +88,10 @@ internal sealed class JobFollower : ReceiveActor
         if (_told is null && known >= _committedBefore)
         {
             _told = _committedBefore;
-            _watch(new FederationNews.Started([.. Enumerable.Range(0, _told.Value).Select(Describe)]));
+            _watch(new FederationProgress.Started([.. Enumerable.Range(0, _told.Value).Select(Describe)]));
         }
         for (; _told < known; _told++)
-            _watch(new FederationNews.RoundEnded(Describe(_told.Value)));
+            _watch(new FederationProgress.RoundEnded(Describe(_told.Value)));
     }
 
     private RoundRecord Describe(int index) => _folded[index].Complete(_committed[index]);

@@ -21,40 +21,41 @@ internal sealed class NoProtection : ISumProtection
     // A thousand hospitals cannot each keep copies of a model.
     public bool RepeatsAnswers => false;
 
-    public void Exchange(IRoundMessage message, int lastRound, SessionCall call)
+    public void Exchange(IRoundMessage message, int lastRound, SessionContext context)
     {
-        var wanted = (KeyProtocol.HelloWanted)message;
-        var hello = new Hello(call.Job.Hash, call.Hospital, new(default, default), lastRound, Reviews: false, null);
+        var wanted = (KeyProtocol.AnnouncementRequested)message;
+        var announcement = new KeyAnnouncement(
+            context.Job.Hash, context.Hospital, new(default, default), lastRound, Reviews: false, null);
         _hasGreeted = true;
-        call.Tell(new SessionNews.NewGeneration());
-        call.Reply(new KeyProtocol.HelloSent(wanted.Id, wanted.Ticket, hello));
+        context.Tell(new SessionNotification.NewGeneration());
+        context.Reply(new KeyProtocol.AnnouncementSent(wanted.Id, wanted.Ticket, announcement));
     }
 
     // The question that begins a key generation also completes the job.
-    public SecretKey RequireGeneration(Digest generation, SessionCall call) => _hasGreeted
+    public SecretKey RequireGeneration(Digest generation, SessionContext context) => _hasGreeted
         ? Key
-        : throw new ObjectionException(DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The run has restarted.");
+        : throw new RoundRefusedException(DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The run has restarted.");
 
-    public void Check(Offer offer, RoundTask round, LastRelease last, SessionCall call) { }
+    public void Check(RoundOffer offer, RoundTask round, LastRelease last, SessionContext context) { }
 
-    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionCall call, out bool isWellFormed)
+    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionContext context, out bool isWellFormed)
     {
         isWellFormed = true;
         return sum.Vector.Words.Bytes.AsMemory();
     }
 
-    public IRoundAnswer Mask(Offer offer, SumShape shape, byte[] vector, SessionCall call)
+    public IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, SessionContext context)
     {
-        var contribution = new Contribution(call.Hospital, Nonce, Note: null);
+        var contribution = new Contribution(context.Hospital, Nonce, Note: null);
         return new RoundProtocol.Upload(offer.Id, shape.Plan, contribution, SealedVector.Of(shape.WordBits, 0, vector));
     }
 
-    public IRoundAnswer Answer(IRoundMessage question, SessionCall call) =>
+    public IRoundAnswer Answer(IRoundMessage question, SessionContext context) =>
         throw new InvalidOperationException("An attempt without masks has only one question.");
 
     public void EndAttempt() { }
 
-    public ReleaseRule ChooseReleaseRule(JobHistory history, SessionCall call) => new([], []);
+    public ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context) => new([], []);
 
     public void Dispose() { }
 }

@@ -6,7 +6,8 @@ namespace FedActors.Simulation.Federation;
 public abstract record Outage(HospitalId Hospital, int FirstRound)
 {
     /// <summary>The hub cannot reach the hospital in these rounds. Afterwards, the hospital catches up.</summary>
-    public sealed record Disconnection(HospitalId Hospital, int FirstRound, int LastRound) : Outage(Hospital, FirstRound)
+    public sealed record Disconnection(HospitalId Hospital, int FirstRound, int LastRound)
+        : Outage(Hospital, FirstRound)
     {
         public bool Covers(int round) => round >= FirstRound && round <= LastRound;
     }

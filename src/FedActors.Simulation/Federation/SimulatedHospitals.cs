@@ -11,10 +11,10 @@ namespace FedActors.Simulation.Federation;
 
 /// <summary>The hub's way to hospitals in its own process. Only an <see cref="Outage"/> takes one away. They keep no
 /// release record, so after a restart they believe the hub about the job's last round.</summary>
-/// <param name="haveBooks">False if the hospitals keep no studies. The directory then approves for them.</param>
+/// <param name="haveStudyLogs">False if the hospitals keep no studies. The directory then approves for them.</param>
 /// <param name="restart">Replaces a hospital's agent with a new one.</param>
 internal sealed class SimulatedHospitals(
-    IReadOnlyDictionary<HospitalId, IActorRef> agents, SimulatedStudy study, bool haveBooks,
+    IReadOnlyDictionary<HospitalId, IActorRef> agents, SimulatedStudy study, bool haveStudyLogs,
     ImmutableArray<Outage> outages, Action<HospitalId> restart)
     : IHospitalDirectory, IReleaseRecord
 {
@@ -30,13 +30,13 @@ internal sealed class SimulatedHospitals(
             return false;
         if (!agents.TryGetValue(hospital, out var agent))
             return false;
-        if (message is KeyProtocol.HelloWanted greeting)
+        if (message is KeyProtocol.AnnouncementRequested greeting)
             _committed = greeting.Id.Round - 1;
 
         // The journal holds another run, and the hub would continue it on these patients.
-        if (message is StudyProtocol.AnswersWanted asked && !asked.Requests.All(study.Holds))
+        if (message is StudyProtocol.AnswersRequested asked && !asked.Requests.All(study.Holds))
             return true;
-        if (message is StudyProtocol.AnswersWanted wanted && !haveBooks)
+        if (message is StudyProtocol.AnswersRequested wanted && !haveStudyLogs)
             sender.Tell(Approve(hospital, wanted), agent);
         else
             agent.Tell(message, sender);
@@ -63,7 +63,7 @@ internal sealed class SimulatedHospitals(
         return isReachable;
     }
 
-    private static StudyProtocol.Answered Approve(HospitalId hospital, StudyProtocol.AnswersWanted wanted)
+    private static StudyProtocol.Answered Approve(HospitalId hospital, StudyProtocol.AnswersRequested wanted)
     {
         var answers = wanted.Requests.Select(request => new StudyProtocol.RequestVerdict(request, Verdict.Approved));
         return new StudyProtocol.Answered(hospital, wanted.Number, [.. answers]);

@@ -32,16 +32,17 @@ public sealed class SimulatedPrivacy : IDisposable
         PrivacyFaults.LedgerOfAnotherVersion,
     ];
 
-    private readonly ImmutableSortedDictionary<HospitalId, SitePrivacy> _sites;
+    private readonly ImmutableSortedDictionary<HospitalId, HospitalPrivacyOptions> _sites;
 
-    private SimulatedPrivacy(ImmutableSortedDictionary<HospitalId, SitePrivacy> sites, string? folder)
+    private SimulatedPrivacy(ImmutableSortedDictionary<HospitalId, HospitalPrivacyOptions> sites, string? folder)
     {
         _sites = sites;
         Folder = folder;
     }
 
-    /// <summary>For jobs without noise: no hospital needs a ledger.</summary>
-    public static SimulatedPrivacy None { get; } = new(ImmutableSortedDictionary<HospitalId, SitePrivacy>.Empty, null);
+    /// <summary>For jobs without differential privacy: no hospital needs a ledger.</summary>
+    public static SimulatedPrivacy None { get; } =
+        new(ImmutableSortedDictionary<HospitalId, HospitalPrivacyOptions>.Empty, null);
 
     /// <summary>The folder of the ledgers; null if they are in memory.</summary>
     public string? Folder { get; }
@@ -86,11 +87,11 @@ public sealed class SimulatedPrivacy : IDisposable
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
         CompositionRule.For(new PrivacyBudget(EpsilonLifetime, DeltaLifetime)), nominalPatients, MinimumHospitals: 1,
         MinimumPatients: 0,
-        PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1, MaximumRounds: 1_000_000, MinimumSurvivors: 3,
+        PrivacyRange.MinNoiseMultiplier, MaximumSamplingRate: 1, MaximumRounds: 1_000_000, MinimumSurvivors: 3,
         AssumedColluders: 1);
 
-    /// <summary>The hospital's rules and ledger; null in a job without noise.</summary>
-    public SitePrivacy? Of(HospitalId hospital) => _sites.GetValueOrDefault(hospital);
+    /// <summary>The hospital's rules and ledger; null in a job without differential privacy.</summary>
+    public HospitalPrivacyOptions? Of(HospitalId hospital) => _sites.GetValueOrDefault(hospital);
 
     /// <summary>The spent budget of each hospital over all jobs, and its limit.</summary>
     public IEnumerable<(HospitalId Hospital, PrivacyBudget Spent, PrivacyBudget Limit)> Spent => _sites.Select(pair =>
@@ -116,7 +117,8 @@ public sealed class SimulatedPrivacy : IDisposable
             site.Ledger?.Dispose();
     }
 
-    private static SitePrivacy SiteOf(string? folder, HospitalId hospital, HospitalPolicy policy, TimeProvider clock)
+    private static HospitalPrivacyOptions SiteOf(
+        string? folder, HospitalId hospital, HospitalPolicy policy, TimeProvider clock)
     {
         PrivacyRefusal? refusal = null;
         PrivacyLedgerFile? ledger;
@@ -128,6 +130,7 @@ public sealed class SimulatedPrivacy : IDisposable
         else
             ledger = PrivacyLedgerFile.Create(
                 path, policy.Scope, policy.Rule, isFlushed: false, clock.GetUtcNow(), policy.Lifetime);
-        return new SitePrivacy(policy, ledger, refusal, SecureRandomSource.Instance, clock) { AllowsRepeats = true };
+        return new HospitalPrivacyOptions(
+            policy, ledger, refusal, SecureRandomSource.Instance, clock) { AllowsRepeats = true };
     }
 }

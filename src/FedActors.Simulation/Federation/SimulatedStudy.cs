@@ -17,20 +17,20 @@ namespace FedActors.Simulation.Federation;
 internal sealed class SimulatedStudy
 {
     private const string Name = "simulation";
-    private const string UsualDataset = "patients";
+    private const string DefaultDataset = "patients";
     private const string Author = "researcher";
     private const string Officer = "officer";
 
     // Each simulated hospital's policy and ledger set the limits, so the study sets none.
-    private static readonly PrivacyBudget AnyBudget = new(PrivacyRange.LargestEpsilon, Delta: 0.999);
+    private static readonly PrivacyBudget AnyBudget = new(PrivacyRange.MaxEpsilon, Delta: 0.999);
 
     /// <param name="job">Outside any study.</param>
     /// <param name="hospitals">Sorted.</param>
     public SimulatedStudy(JobContext job, ImmutableArray<HospitalId> hospitals, StudyReader reader)
     {
         if (job.Settings.Dataset.Length == 0)
-            job = job with { Settings = job.Settings with { Dataset = UsualDataset } };
-        var compiled = EarlierModel.BringWeights(job).Compile().Within(Name);
+            job = job with { Settings = job.Settings with { Dataset = DefaultDataset } };
+        var compiled = WarmStartModel.BringWeights(job).Compile().Within(Name);
         // The purpose names the job. So a journal that holds another job refuses this study.
         var plan = new StudyPlan(Name, $"A simulation of the job {job.Compile().Hash}.", Ethics: "", DateOnly.MaxValue,
             [Author], hospitals, job.Settings.Dataset, Columns: ["*", StudyPlan.HospitalColumn], Jobs: [],
@@ -40,9 +40,10 @@ internal sealed class SimulatedStudy
         };
 
         // The journal holds the signatures, so the keys must be the same after a restart. They protect nothing.
-        using var key = SiteKey.Create(new FixedBytes(), isSimulated: true);
+        using var key = SigningKey.Create(new FixedBytes(), isSimulated: true);
         using var readerKey = CreateReaderKey();
-        Researcher = new Person(Author, Role.Researcher, key.Public) { Reader = ReaderKey.Sign(readerKey.Public, key) };
+        Researcher =
+            new Person(Author, Role.Researcher, key.Public) { Reader = RecipientKey.Sign(readerKey.Public, key) };
         Study = SignedStudy.Sign(federation: default, plan, Author, key);
         Run = reader.ReadJob(Study, compiled, "job").Run;
         Job = new SignedJob(Study.Hash, compiled, Run.Outline, Run.NeedsAll(hospitals), Author).SignedBy(key);
@@ -65,9 +66,10 @@ internal sealed class SimulatedStudy
     /// <summary>Whether this is the hash of the study or of its job.</summary>
     public bool Holds(Digest request) => request == Study.Hash || request == Job.Hash;
 
-    /// <summary>A hospital's book in memory, in which the officer has approved the study and its job.</summary>
-    /// <param name="privacy">Null in a job without noise.</param>
-    public IStoredBook Approve(HospitalId hospital, Roster roster, SitePrivacy? privacy, DateTimeOffset now)
+    /// <summary>A hospital's study log in memory, in which the officer has approved the study and its job.</summary>
+    /// <param name="privacy">Null in a job without differential privacy.</param>
+    public IStoredStudyLog Approve(
+        HospitalId hospital, Roster roster, HospitalPrivacyOptions? privacy, DateTimeOffset now)
     {
         var keys = MemberKey.List(Study.Plan, roster);
         var patients = (int)(privacy?.Policy.NominalPatients ?? 0);
@@ -80,7 +82,7 @@ internal sealed class SimulatedStudy
         ];
         if (privacy?.Ledger is { Ledger: var ledger })
             events.Add(new StudyEvent.ScopeRecorded(now, PrivacyScope.Identify(ledger), Officer: "", Reason: ""));
-        return new BookInMemory(events.Aggregate(StudyBook.Empty, (book, @event) => book.Apply(@event)));
+        return new InMemoryStudyLog(events.Aggregate(StudyLog.Empty, (studyLog, @event) => studyLog.Apply(@event)));
     }
 
     private sealed class FixedBytes : IRandomSource
@@ -88,19 +90,19 @@ internal sealed class SimulatedStudy
         public void Fill(Span<byte> bytes) => bytes.Fill(1);
     }
 
-    private sealed class BookInMemory(StudyBook first) : IStoredBook
+    private sealed class InMemoryStudyLog(StudyLog first) : IStoredStudyLog
     {
         private readonly Lock _gate = new();
-        private volatile StudyBook _book = first;
+        private volatile StudyLog _studyLog = first;
 
-        public StudyBook Read() => _book;
+        public StudyLog Read() => _studyLog;
 
-        public void Write(Func<StudyBook, StudyEvent?> decide)
+        public void Write(Func<StudyLog, StudyEvent?> decide)
         {
             lock (_gate)
             {
-                if (decide(_book) is { } @event)
-                    _book = _book.Apply(@event);
+                if (decide(_studyLog) is { } @event)
+                    _studyLog = _studyLog.Apply(@event);
             }
         }
     }

@@ -31,7 +31,7 @@ internal static class SimulationSystem
     {
         var config = ConfigurationFactory.ParseString(Dispatchers).WithFallback(AkkaLogger.Config)
             .WithFallback(database.PersistenceConfig())
-            .WithFallback(HubJournal.Config).WithFallback(HospitalJournal.Config).WithFallback(Reference.Config);
+            .WithFallback(HubJournal.Config).WithFallback(HospitalJournal.Config).WithFallback(ReferenceConfig.Config);
         var logs = LoggerFactory.Create(logging => LogFormatter.AddTo(logging, LogFormat.Text));
         // The scheduler's lines are meant for a hub's operator. A simulation tells its user the same in its own words.
         var filter = new LogFilterBuilder().ExcludeSourceEndingWith($"/user/{Scheduler}").Build();

@@ -6,7 +6,7 @@ namespace FedActors.Simulation.Federation;
 /// <summary>An analysis whose vectors have <see cref="NoProtection"/>. Its result says so.</summary>
 internal sealed class UnmaskedAnalysis(IAnalysis inner) : ForwardingAnalysis(inner)
 {
-    public override JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds)
+    public override JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds)
     {
         var reviewed = base.Review(state, result, rounds);
         if (reviewed.SecureAggregation is not { } security)

@@ -21,7 +21,8 @@ public static class ImagePage
     /// <returns>HTML that needs no other file.</returns>
     /// <exception cref="FaultException">A column is missing, or no image can be shown.</exception>
     public static string Render(
-        TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders, CancellationToken cancel)
+        TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders,
+        CancellationToken cancellationToken)
     {
         var known = new ModelDesign(model.Design.Target);
         var outputs = answers.Length / table.Rows;
@@ -31,7 +32,7 @@ public static class ImagePage
                 $"The page needs the column '{missing}'.", "--report",
                 "Give a table with the names of the images in the column file, and with the true outcomes."));
         int[] readable = [.. Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(answers[row * outputs]))];
-        var records = Records.Of(table, readable, [.. Enumerable.Range(0, table.Rows)]).Usable(known);
+        var records = PatientRecords.Of(table, readable, [.. Enumerable.Range(0, table.Rows)]).Usable(known);
         var patients = known.Tabulate(records, "the new patients");
         double[] given = [.. records.Rows.SelectMany(row => answers[(row * outputs)..((row + 1) * outputs)])];
         var threshold = model.Threshold ?? 0.5;
@@ -39,13 +40,13 @@ public static class ImagePage
         int[] shown = [.. gallery.Rows.Select(row => records.Rows[row])];
         var files = table.Find(PatientSource.FileColumn)!;
         string[] names = [.. shown.Select(row => files.Text(row) ?? "")];
-        var images = ImagePreviews.Create(names, folders, cancel);
+        var images = ImagePreviews.Create(names, folders, cancellationToken);
         foreach (var (row, name, image) in gallery.Rows.Zip(names, images))
             gallery.Add(row, name, image);
         if (gallery.IsEmpty)
             throw new FaultException(new Fault(InputFaults.DataFileMissing, "No image can be shown.", "--report",
                 "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
         var metrics = ComparedMetrics.Of(patients.Pair(given), threshold)!;
-        return Pages.Render(new OwnImages(model.Job, known.Target.Name, metrics, gallery));
+        return PageRenderer.Render(new LocalImageEvaluation(model.Job, known.Target.Name, metrics, gallery));
     }
 }

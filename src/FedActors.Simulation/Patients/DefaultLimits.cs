@@ -14,7 +14,7 @@ internal static class DefaultLimits
     public static void Check(OpenedJob job, List<string> notes)
     {
         var limits = PolicyFile.DefaultUpdates;
-        if (job.Access.Level > StudyAccess.UsualMaximum)
+        if (job.Access.Level > StudyAccess.DefaultMaximum)
             notes.Add(job.Access.Forecast());
         var analysis = job.Run.Limits;
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)

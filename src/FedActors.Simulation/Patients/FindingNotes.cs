@@ -10,7 +10,7 @@ namespace FedActors.Simulation.Patients;
 /// this. Thread-safe.</summary>
 internal sealed class FindingNotes
 {
-    private const int MostNotes = 5;
+    private const int MaxNotes = 5;
 
     private readonly ConcurrentDictionary<Finding, bool> _findings = [];
 
@@ -26,9 +26,9 @@ internal sealed class FindingNotes
     public List<string> List()
     {
         var all = _findings.Keys.GroupBy(finding => finding.Text).Select(Write).Order(StringComparer.Ordinal).ToList();
-        var notes = all.Take(MostNotes).ToList();
-        if (all.Count > MostNotes)
-            notes.Add($"The checks have {all.Count - MostNotes:#,0} more findings at single hospitals.");
+        var notes = all.Take(MaxNotes).ToList();
+        if (all.Count > MaxNotes)
+            notes.Add($"The checks have {all.Count - MaxNotes:#,0} more findings at single hospitals.");
         return notes;
     }
 
@@ -36,7 +36,7 @@ internal sealed class FindingNotes
     {
         var sorted = same.OrderBy(one => one.Hospital, StringComparer.Ordinal)
             .ThenBy(one => one.Details, StringComparer.Ordinal).DistinctBy(one => one.Hospital).ToList();
-        var hospitals = ShortList.Of(sorted.ConvertAll(one => one.Hospital));
+        var hospitals = TruncatedList.Of(sorted.ConvertAll(one => one.Hospital));
         var first = sorted[0];
         var place = sorted.Exists(one => one.Details != first.Details) ? $"At {first.Hospital}: " : "";
         return $"{hospitals}: {first.Text} {place}{first.Details}";

@@ -28,7 +28,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     private readonly List<string> _notes = [];
 
     /// <exception cref="FaultException">The job or its data have faults.</exception>
-    public OpenedJob Open(CancellationToken cancel)
+    public OpenedJob Open(CancellationToken cancellationToken)
     {
         var faults = file.Faults.ToList();
         var source = options.Frame?.ToSource()
@@ -42,9 +42,9 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         // These faults need no patients, and a query can take minutes.
         if (job.Dictionary.IsEmpty)
             file.CheckWithoutTable();
-        var training = file.Trains ? new WantedTraining(job) : null;
+        var training = file.Trains ? new TrainingRequest(job) : null;
 
-        var queried = options.Queried ?? PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        var queried = options.Queried ?? PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
         var table = queried;
         if (training is not null && KeepsHeldOut(training, table))
             job = training.KeepHeldOut();
@@ -89,7 +89,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     private static bool HasHeldOut(Table table) => table.Find(PatientRoles.HeldOut) is not null;
 
     // The user has said who tests, or asks for figures that need test patients, or can get no others.
-    private bool KeepsHeldOut(WantedTraining training, Table table) =>
+    private bool KeepsHeldOut(TrainingRequest training, Table table) =>
         HasHeldOut(table) || options.Fold is not null || options.IsRepeated || !training.MayBeTestedWithNoise;
 
     private void NoteTarget(TargetPlan target, Table table, PatientSource source)
@@ -129,7 +129,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     private void CheckHoldout(Table table, double share)
     {
         var isColumnUsed = share > 0 && HasHeldOut(table);
-        if (share != KeyedHoldout.UsualShare && (options.Fold is not null || isColumnUsed))
+        if (share != KeyedHoldout.DefaultShare && (options.Fold is not null || isColumnUsed))
         {
             var decider = options.Fold is null ? "the column held_out" : "--folds";
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
@@ -163,7 +163,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var folder = OutputFolder.Beside(options.FolderOf(run.Job.ShortName), run.Job.Terms.StartFrom!);
         var path = Path.Combine(folder, "result.json");
         var result = File.Exists(path) ? JobResult.Parse(File.ReadAllBytes(path)) : null;
-        var start = file.NameInFaults(() => WantedTraining.Inherit(run.Job, earlier, weights, result));
+        var start = file.NameInFaults(() => TrainingRequest.Inherit(run.Job, earlier, weights, result));
         return file.Check(run.Job with { Start = start });
     }
 

@@ -51,14 +51,14 @@ public sealed record OpenedJob(
 
     /// <summary>Runs the query of a job file.</summary>
     /// <exception cref="FaultException">The job or its data have faults.</exception>
-    public static OpenedJob Open(JobFile file, SimulationOptions options, CancellationToken cancel) =>
-        new JobOpener(file, options).Open(cancel);
+    public static OpenedJob Open(JobFile file, SimulationOptions options, CancellationToken cancellationToken) =>
+        new JobOpener(file, options).Open(cancellationToken);
 
     /// <summary>The access level of a study that plans only this job, at hospitals with a new policy.</summary>
-    public StudyAccess Access => StudyAccess.Derive(Run, Roster, StudyAccess.UsualLeastCount);
+    public StudyAccess Access => StudyAccess.Derive(Run, Roster, StudyAccess.DefaultMinCount);
 
     /// <summary>Names a level that a new policy allows. Null for a higher one, which is among the notes.</summary>
-    public string? DescribeUsualAccess() => Access.Level <= StudyAccess.UsualMaximum ? $"{Access}" : null;
+    public string? DescribeDefaultAccess() => Access.Level <= StudyAccess.DefaultMaximum ? $"{Access}" : null;
 
     /// <summary>A runner for the job's network; null if it has none.</summary>
     public LocalRunner? OpenRunner(Action<string> note)
@@ -72,13 +72,13 @@ public sealed record OpenedJob(
     /// <summary>The job with its runner. An unreadable file becomes a missing value, also for the comparison.</summary>
     /// <param name="runner">Null if the job has no network.</param>
     /// <exception cref="FaultException">The runner refuses the network, or a column has no readable file.</exception>
-    public async Task<OpenedJob> ReadFilesAsync(INetworkRunner? runner, CancellationToken cancel)
+    public async Task<OpenedJob> ReadFilesAsync(INetworkRunner? runner, CancellationToken cancellationToken)
     {
         if (runner is null || Run.Model is not ITableModel { Facts: var model })
             return this;
-        await runner.StartAsync(cancel);
+        await runner.StartAsync(cancellationToken);
         int[] rows = [.. Cohort.OfHospitals.Append(Cohort.OfNoHospital).SelectMany(records => records.Rows)];
-        var table = await new NetworkModel(runner, model).RemoveUnreadableAsync(Cohort.Table, rows, cancel);
+        var table = await new NetworkModel(runner, model).RemoveUnreadableAsync(Cohort.Table, rows, cancellationToken);
         if (model.Design.Files.FirstOrDefault(name => rows.All(table.Find(name)!.IsMissing)) is { } lost)
             throw new FaultException(new Fault(InputFaults.DataFileMissing,
                 $"No selected row has a readable file in '{lost}'.", Source.Folders[0],
@@ -96,7 +96,8 @@ public sealed record OpenedJob(
 
     /// <summary>Patients for the job's script.</summary>
     /// <exception cref="FaultException">FA-2001, FA-2005: the script needs a file that does not exist.</exception>
-    public PatientFolder CreateFolder(ITableModel model, Records train, Records tests, Records? validation = null)
+    public PatientFolder CreateFolder(
+        ITableModel model, PatientRecords train, PatientRecords tests, PatientRecords? validation = null)
     {
         var folder = PatientFolder.Create(model, train, tests, Source, validation);
         return folder.Files.CheckMissing() is { } fault ? throw new FaultException(fault) : folder;
@@ -119,12 +120,12 @@ public sealed record OpenedJob(
         if (FederationSetup.UsesMasks(hospitals))
             return this;
         const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
-        if (hospitals > FederationSetup.MostMasked)
+        if (hospitals > FederationSetup.MaxMasked)
             return this with { Notes = Notes.Add($"Masks for {hospitals:#,0} hospitals take long. {Same}") };
-        if (Job.Participation.CountLeast() > Thresholds.LeastHospitals)
+        if (Job.Participation.CountMin() > Thresholds.MinHospitals)
             return this;
         var terms = Job.Terms with { Participation = Job.Participation with { Minimum = Math.Max(1, hospitals) } };
-        var note = $"Real nodes need {Thresholds.LeastHospitals} hospitals for a secure sum, but the column hospital "
+        var note = $"Real nodes need {Thresholds.MinHospitals} hospitals for a secure sum, but the column hospital "
             + $"names only {hospitals}. {Same}";
         return this with { Run = File.Check(Job with { Terms = terms }), Notes = Notes.Add(note) };
     }

@@ -70,7 +70,7 @@ public sealed class OutputFolder : IDisposable
     public void WriteDictionary(IEnumerable<DeclaredColumn> entries)
     {
         const string Heading = "# The dictionary of this run. Each run replaces this file, so edit a copy.";
-        var file = System.IO.Path.Combine(Path, DictionaryFile.UsualName);
+        var file = System.IO.Path.Combine(Path, DictionaryFile.DefaultName);
         if (!File.Exists(file) || File.ReadLines(file).FirstOrDefault(Heading) == Heading)
             File.WriteAllText(file, $"{Heading}\n{DictionaryFile.Write(entries)}");
     }

@@ -24,14 +24,14 @@ namespace FedActors.Simulation.Patients;
 internal sealed class SimulatedColumns
 {
     // A category with more values becomes an input only if the job lists it.
-    private const int MostValues = 100;
+    private const int MaxValues = 100;
 
     private readonly JobContext _job;
     private readonly bool _listsInputs;
     private readonly string _where;
     private readonly HashSet<string> _named;
     private readonly DataDictionary _dictionary;
-    private readonly DraftChanges _changes;
+    private readonly DictionaryOverrides _changes;
     private readonly DataFrame? _frame;
 
     /// <exception cref="FaultException">The job names a column that cannot be used, or a row breaks the dictionary.
@@ -44,10 +44,10 @@ internal sealed class SimulatedColumns
         Wanted = listed ?? ListColumns(file.FinishedModel?.Design ?? ModelDesign.None);
         _where = source.Where;
         _frame = source.Frame;
-        _changes = new DraftChanges(file);
+        _changes = new DictionaryOverrides(file);
         _named = new(Wanted.Names, StringComparer.OrdinalIgnoreCase);
         _named.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
-        var subgroups = file.Trains ? new WantedTraining(job).Subgroups : [];
+        var subgroups = file.Trains ? new TrainingRequest(job).Subgroups : [];
         var read = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
             .Append(Wanted.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
         _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
@@ -116,7 +116,7 @@ internal sealed class SimulatedColumns
                 string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,
                 "Let the query return measurements of the patients beside the target."));
         notes.AddRange(wanted.AsParallel().AsOrdered()
-            .Select(column => NumberChecks.Doubt(column, Table.Rows)).OfType<string>());
+            .Select(column => NumberChecks.Concern(column, Table.Rows)).OfType<string>());
         notes.AddRange(new EncoderCheck(Table).Advise(_dictionary));
         if (!IsDrafted)
             return _dictionary;
@@ -141,8 +141,8 @@ internal sealed class SimulatedColumns
         var isDeclared = _dictionary.Find(column.Name) is not null && !IsGuessed(column.Name);
         if (isDeclared || IsWanted(column.Name) || PatientRoles.IsRole(column.Name) || column.HoldsWords)
             return false;
-        var (least, most) = column.Range(rows);
-        return least < -Cohort.LargestValue || most > Cohort.LargestValue;
+        var (min, max) = column.Range(rows);
+        return min < -Cohort.MaxValue || max > Cohort.MaxValue;
     }
 
     private bool IsWanted(string column) => _named.Contains(column) || Wanted.TakesAllColumns && _listsInputs;
@@ -176,7 +176,7 @@ internal sealed class SimulatedColumns
         if (table.Find(name) is not { } column)
         {
             var all = table.Columns.Select(one => one.Name).Where(one => !PatientRoles.IsRole(one)).ToList();
-            var hint = NearestName.Of(name, all) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+            var hint = SpellingSuggestion.Of(name, all) is { } nearest ? $"Did you mean '{nearest}'? " : "";
             throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
                 _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", all)}."));
         }
@@ -229,8 +229,8 @@ internal sealed class SimulatedColumns
                 return suspicion;
             if (!cohort.HasPatientIds && HospitalChecks.TellsPatients(column, cohort.Table, rows) is { } tells)
                 return tells;
-            if (column.Words.Length > MostValues)
-                return $"has more than {MostValues} different words";
+            if (column.Words.Length > MaxValues)
+                return $"has more than {MaxValues} different words";
             if (hasSingleRows)
                 return null;
             return ColumnChecks.NumbersPatients(column, firstRows) ?? ColumnChecks.NumbersPatients(column, firstRowsOf);

@@ -35,13 +35,13 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
 
     /// <summary>Reads the job and its patients, and decides what a federation would decide before it trains.</summary>
     /// <exception cref="FaultException">The job or its data do not allow a run.</exception>
-    public static SimulatedJob Load(SimulationOptions options, CancellationToken cancel) =>
-        Load(options.OpenFile(), options, cancel);
+    public static SimulatedJob Load(SimulationOptions options, CancellationToken cancellationToken) =>
+        Load(options.OpenFile(), options, cancellationToken);
 
     /// <inheritdoc cref="Load(SimulationOptions, CancellationToken)"/>
     /// <param name="file">The file that the options name.</param>
-    public static SimulatedJob Load(JobFile file, SimulationOptions options, CancellationToken cancel) =>
-        Prepare(OpenedJob.Open(file, options, cancel).FitMasks(), options);
+    public static SimulatedJob Load(JobFile file, SimulationOptions options, CancellationToken cancellationToken) =>
+        Prepare(OpenedJob.Open(file, options, cancellationToken).FitMasks(), options);
 
     /// <summary>The public number of patients of each hospital. In a simulation, it is the true one, but at least 1.
     /// A hospital without a selected patient takes part all the same.</summary>
@@ -54,8 +54,8 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
     }
 
     /// <summary>FedActors' own trainer for each hospital.</summary>
-    /// <remarks>Without noise, the trainers of a training share its tables. With noise, a trainer treats unexpected
-    /// values differently, so it prepares its own tables.</remarks>
+    /// <remarks>Without differential privacy, the trainers of a training share its tables. With differential privacy, a
+    /// trainer treats unexpected values differently, so it prepares its own tables.</remarks>
     public Dictionary<HospitalId, ITrainer> CreateTrainers()
     {
         if (Run.Job.HasNoise || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
@@ -83,13 +83,13 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
             var patients =
                 Opened.CreateFolder(
                     model, own.Train.Usable(design), own.Test.Usable(design), own.Validation.Usable(design));
-            var site = Opened.File.PlaceScript(Path.Combine(folder, own.Hospital.FileName), log);
+            var workspace = Opened.File.PlaceScript(Path.Combine(folder, own.Hospital.FileName), log);
             // All hospitals have the same Python here, so one of them checks the script.
             var isChecked = own.Hospital == largest;
-            var trainer = new ScriptTrainer(site with { HasDryRun = isChecked }, patients);
+            var trainer = new ScriptTrainer(workspace with { HasDryRun = isChecked }, patients);
             if (!isChecked || warn is null)
                 return trainer;
-            return new RepeatedRound(trainer, Training!.Model.LateRound, warn);
+            return new DeterminismCheck(trainer, Training!.Model.LateRound, warn);
         }
     }
 

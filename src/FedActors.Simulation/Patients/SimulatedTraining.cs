@@ -26,7 +26,7 @@ public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Traina
 
     /// <summary>The job's script or network, with one hospital's training patients and any test patients.</summary>
     /// <param name="folder">Where it works.</param>
-    public ITrainer OpenTrainer(HospitalData own, Records tests, string folder)
+    public ITrainer OpenTrainer(HospitalData own, PatientRecords tests, string folder)
     {
         if (Opened.Runner is { } runner)
         {

@@ -50,7 +50,7 @@ public sealed record SimulationOptions(
     public ImmutableArray<Outage> Outages { get; init; } = [];
 
     /// <summary>Hears of each round and each lost attempt, one at a time.</summary>
-    public Action<FederationNews> Watch { get; init; } = _ => { };
+    public Action<FederationProgress> Watch { get; init; } = _ => { };
 
     /// <summary>The folder for the results of the job with this name.</summary>
     public string FolderOf(string job) => OutDirectory ?? Path.Combine("out", job);

@@ -20,11 +20,11 @@ public sealed record SizedJob(AnalysisRun Run)
     /// <summary>The model with the inputs that the data decide; null if <see cref="Size"/> is.</summary>
     public IJobModel? Decided { get; init; }
 
-    /// <summary>Null unless the job is an analysis with noise.</summary>
-    public PatientNeed? Need { get; init; }
+    /// <summary>Null unless the job is an analysis with differential privacy.</summary>
+    public RequiredSampleSize? Need { get; init; }
 
     /// <exception cref="FaultException">The job or its data have faults.</exception>
-    public static SizedJob Read(SimulationOptions options, CancellationToken cancel)
+    public static SizedJob Read(SimulationOptions options, CancellationToken cancellationToken)
     {
         var file = options.OpenFile();
         var run = file.CheckWithoutTable();
@@ -34,14 +34,14 @@ public sealed record SizedJob(AnalysisRun Run)
             throw new FaultException(new Fault(JobFaults.JobNotForFederation, "The job has no dictionary.",
                 $"{file.Path}: job.dictionary", "Write dictionary = FILE."));
         if (run is null)
-            return Measure(OpenedJob.Open(file, options, cancel));
+            return Measure(OpenedJob.Open(file, options, cancellationToken));
         if (!file.HasData || !file.Trains && !run.Job.HasNoise)
             return Guess(run);
         try
         {
             return file.Trains
-                ? Measure(SimulatedJob.Load(file, options, cancel).Training!)
-                : Measure(OpenedJob.Open(file, options, cancel));
+                ? Measure(SimulatedJob.Load(file, options, cancellationToken).Training!)
+                : Measure(OpenedJob.Open(file, options, cancellationToken));
         }
         // A data officer has the job file, but not the researcher's data.
         catch (FaultException e) when (options.DataDirectory is null && e.Faults.All(IsAboutMissingData))
@@ -53,7 +53,7 @@ public sealed record SizedJob(AnalysisRun Run)
     // The fewest hospitals have the most noise.
     private static SizedJob Guess(AnalysisRun run)
     {
-        var hospitals = Math.Max(run.Job.Participation.CountLeast(), run.Job.Privacy.MinimumSurvivors);
+        var hospitals = Math.Max(run.Job.Participation.CountMin(), run.Job.Privacy.MinimumSurvivors);
         return new SizedJob(run) { Need = run.MeasureNeed(hospitals, []) };
     }
 

@@ -20,9 +20,9 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     private const string SharedAreCounted =
         "The hospitals' numbers also count patients who have records at several hospitals.";
 
-    private const int MostCopies = 5;
-    private const int MostNamed = 5;
-    private const int LargestCap = 1 << 24;
+    private const int MaxCopies = 5;
+    private const int MaxNamed = 5;
+    private const int MaxCap = 1 << 24;
 
     private Cohort Cohort => opened.Cohort;
 
@@ -33,7 +33,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     public SimulatedTraining Complete(TrainableModel model)
     {
         if (!opened.Job.HasNoise)
-            model = opened.File.NameInFaults(() => model.DecideInputs(sums => InputDecision.Run(sums, opened, notes)));
+            model = opened.File.NameInFaults(
+                () => model.DecideInputs(sums => InputPreparationPreview.Run(sums, opened, notes)));
         var design = model.Facts.Design;
         var data = PrepareData(design);
 
@@ -44,12 +45,12 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
             run = opened.File.Check(run.Job with { Start = run.Job.Start with { NominalPatients = patients } });
         opened.RequireHospitals(run);
 
-        // With noise, the clip and the steps follow from the number of patients.
+        // With differential privacy, the clip and the steps follow from the number of patients.
         if (run.Job.HasNoise)
             model = TrainableModel.Find(run.Model)!;
         else
             model = model.MoveTo(run.Job);
-        NoteDoubts(run, design, data);
+        NoteConcerns(run, design, data);
         return new SimulatedTraining(roomy, run, model.Count(patients), data)
         {
             LeftOut = DescribeLeftOut(data, design),
@@ -60,7 +61,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         var counts = reason.GroupBy(one => one.Hospital).Select(at =>
             $"{at.Sum(one => one.Patients):#,0} at {(at.Key.Length > 0 ? at.Key : "no hospital")}");
-        return $"{reason.Key} ({ShortList.Of([.. counts], MostNamed)})";
+        return $"{reason.Key} ({TruncatedList.Of([.. counts], MaxNamed)})";
     }
 
     private FederatedData PrepareData(ModelDesign design)
@@ -76,7 +77,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         return data;
     }
 
-    // Without noise, the mean is over rows. Privacy protects patients, so noise counts patients.
+    // Without differential privacy, the mean is over rows. Privacy protects patients, so noise counts patients.
     private int Weigh(HospitalData hospital) => opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
 
     private long CountPatients(FederatedData data)
@@ -91,7 +92,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
             $"{Path}: job.patients", $"Write {counted}, or remove the key: a simulation counts its patients."));
     }
 
-    // The usual cap suits hospitals with some thousand patients. With noise, it also decides how much noise there is.
+    // The usual cap suits hospitals with some thousand patients. With differential privacy, it also decides how much
+    // noise there is.
     private OpenedJob MakeRoom(FederatedData data, TrainableModel model)
     {
         var largest = data.Hospitals.MaxBy(Weigh)!;
@@ -100,7 +102,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         var cap = settings.SecureAggregation.WeightCap;
         if (patients <= cap || !model.HasWeightCap)
             return opened;
-        if (patients > LargestCap || opened.Job.HasNoise || cap != new SecureAggregationPlan().WeightCap)
+        if (patients > MaxCap || opened.Job.HasNoise || cap != new SecureAggregationPlan().WeightCap)
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"{largest.Hospital} trains on {patients} patients, above the cap of {cap}.",
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
@@ -113,13 +115,13 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         return opened with { Run = opened.File.Check(roomy) };
     }
 
-    private void NoteDoubts(AnalysisRun run, ModelDesign design, FederatedData data)
+    private void NoteConcerns(AnalysisRun run, ModelDesign design, FederatedData data)
     {
-        notes.AddRange(FindCopies(design).Take(MostCopies));
+        notes.AddRange(FindCopies(design).Take(MaxCopies));
         if (run.Job.HasNoise)
             notes.AddRange(CheckAlone(run));
         int[] trained = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
-        notes.AddRange(new InputNotes(design, new Records(Cohort.Table, trained, trained).Usable(design))
+        notes.AddRange(new InputNotes(design, new PatientRecords(Cohort.Table, trained, trained).Usable(design))
             .ListUnknownWords());
         var idle = opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)).ToList();
         if (idle.Count > 0)
@@ -147,14 +149,14 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         let why = ColumnChecks.NearCopy(own.Table.Find(input.Name)!, design.Target, own.Table, own.Rows)
         where why is not null
         group (Name: $"{hospital.Hospital}", Why: why) by input.Name into same
-        let hospitals = ShortList.Of([.. same.Select(one => one.Name)])
+        let hospitals = TruncatedList.Of([.. same.Select(one => one.Name)])
         select $"{hospitals}: '{same.Key}' {same.First().Why}. If so, leave the column out.";
 
     private List<string> CheckAlone(AnalysisRun run)
     {
         var findings = new FindingNotes();
         foreach (var own in Cohort.Hospitals)
-            OwnChecks.Run(run, findings.Watch(own, new TabularTrainer(own.Train, own.Test)));
+            LocalChecks.Run(run, findings.Watch(own, new TabularTrainer(own.Train, own.Test)));
         return findings.List();
     }
 

@@ -44,7 +44,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     {
         var source = job.Opened.Source;
         HospitalExport.Write(job.Opened.Dataset, hospital.Records, job.Job.Dictionary, PathOf(TableName));
-        File.WriteAllText(PathOf(DictionaryFile.UsualName), DictionaryFile.Write(job.Job.Dictionary));
+        File.WriteAllText(PathOf(DictionaryFile.DefaultName), DictionaryFile.Write(job.Job.Dictionary));
         WritePolicy();
         PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());
         var settings = Cluster?.DescribeMember() ?? [];
@@ -55,7 +55,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             [job.Dataset] = new JsonObject
             {
                 ["query"] = $"SELECT * FROM '{TableName}'",
-                ["dictionary"] = DictionaryFile.UsualName,
+                ["dictionary"] = DictionaryFile.DefaultName,
                 ["memory"] = source.MemoryMegabytes,
             },
         };
@@ -86,7 +86,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               epsilon-per-job = {{Math.Min(LifetimeEpsilon, SimulatedPrivacy.EpsilonPerJob)}}
               delta-lifetime = {{delta}}
               delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}
-              minimum-noise-multiplier = {{PrivacyRange.LeastNoiseMultiplier}}
+              minimum-noise-multiplier = {{PrivacyRange.MinNoiseMultiplier}}
               allowed-encoders = [{{string.Join(", ", encoders.Distinct())}}]
               minimum-hospitals = 1
               minimum-range = 1e-6

@@ -86,7 +86,7 @@ public sealed class LocalCluster : IAsyncDisposable
 
     private static JsonObject ReadTemplate(string name)
     {
-        var node = HoconReader.Of(Reference.Load(name), "node", name, []).ToTree();
+        var node = HoconReader.Of(ReferenceConfig.Load(name), "node", name, []).ToTree();
         node.Remove("role");
         return node;
     }

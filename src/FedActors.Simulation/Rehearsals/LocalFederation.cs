@@ -56,7 +56,7 @@ public sealed class LocalFederation
     {
         if (_people.Contains(member))
             return Path.GetFullPath(Path.Combine(_office, "people", member));
-        return PathOf(member, IdentityFolder.UsualName);
+        return PathOf(member, IdentityFolder.DefaultName);
     }
 
     /// <summary>Enrols hospitals, and the hub if it is among the names.</summary>
@@ -75,7 +75,7 @@ public sealed class LocalFederation
     {
         var file = Office.Issue(Lifetime);
         foreach (var member in members)
-            new IdentityFolder(IdentityOf(member)).Import(file, MembersFile.UsualName);
+            new IdentityFolder(IdentityOf(member)).Import(file, MembersFile.DefaultName);
     }
 
     /// <summary>Invites a member and makes its request, as <c>office invite</c> and <c>join</c> do.</summary>

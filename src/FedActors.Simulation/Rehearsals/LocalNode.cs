@@ -41,7 +41,8 @@ public abstract class LocalNode : IDisposable
     /// <summary>The exit code, once the node has ended and <see cref="Lines"/> is complete.</summary>
     public abstract Task<int> Ended { get; }
 
-    /// <summary>Asks the node to stop. Kills a process and its children if they take longer than the patience.</summary>
+    /// <summary>Asks the node to stop. Kills a process and its children if they take longer than the
+    /// patience.</summary>
     public abstract Task StopAsync(TimeSpan timeout);
 
     /// <summary>Ends the node if it still runs, and waits for its end.</summary>

@@ -22,7 +22,7 @@ namespace FedActors.Simulation.Rehearsals;
 public sealed class Rehearsal : IAsyncDisposable
 {
     private const string Hub = LocalFederation.Hub;
-    private const int MostRestarts = 3;
+    private const int MaxRestarts = 3;
     private const int ReportsOfSlowStart = 3;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -86,9 +86,9 @@ public sealed class Rehearsal : IAsyncDisposable
     private bool IsExact => _study.Jobs.All(job => job.IsExact);
 
     /// <exception cref="FaultException">FA-8001: a node failed. Or the fault of a job that failed.</exception>
-    public async Task<RehearsalResult> RunAsync(CancellationToken cancel)
+    public async Task<RehearsalResult> RunAsync(CancellationToken cancellationToken)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var work = ConductAsync(stop.Token);
         await Task.WhenAny(work, _failure.Task);
         StopRestarting();
@@ -101,7 +101,7 @@ public sealed class Rehearsal : IAsyncDisposable
 
     /// <summary>Starts the nodes, and submits the job. All hospitals but one approve the study.</summary>
     /// <exception cref="FaultException">FA-8001: a node failed.</exception>
-    public async Task LeaveApprovalAsync(string site, CancellationToken cancel)
+    public async Task LeaveApprovalAsync(string site, CancellationToken cancellationToken)
     {
         // The visitor finds the nodes' warnings in her console and in the report.
         _showsWarnings = false;
@@ -111,12 +111,12 @@ public sealed class Rehearsal : IAsyncDisposable
 
         async Task SubmitAsync()
         {
-            using var hub = await StartHubAsync(cancel);
-            await StartHospitalsAsync(hub, cancel);
+            using var hub = await StartHubAsync(cancellationToken);
+            await StartHospitalsAsync(hub, cancellationToken);
             var researcher = new Researcher(hub, _progress);
-            await ProposeAsync(hub, researcher, cancel);
-            await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancel)));
-            await RepeatIfHubIsAwayAsync(() => SubmitJobsAsync(researcher, cancel), cancel);
+            await ProposeAsync(hub, researcher, cancellationToken);
+            await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancellationToken)));
+            await RepeatIfHubIsAwayAsync(() => SubmitJobsAsync(researcher, cancellationToken), cancellationToken);
         }
     }
 
@@ -130,8 +130,9 @@ public sealed class Rehearsal : IAsyncDisposable
     }
 
     /// <summary>Connects to the hub as the rehearsal's researcher.</summary>
-    public Task<HubEndpoint> ConnectAsync(CancellationToken cancel) => RepeatIfHubIsAwayAsync(
-        () => HubEndpoint.ConnectAsync(_federation.IdentityOf(LocalFederation.Researcher), _progress, cancel), cancel);
+    public Task<HubEndpoint> ConnectAsync(CancellationToken cancellationToken) => RepeatIfHubIsAwayAsync(
+        () => HubEndpoint.ConnectAsync(
+            _federation.IdentityOf(LocalFederation.Researcher), _progress, cancellationToken), cancellationToken);
 
     /// <summary>The newest process of each node.</summary>
     public IEnumerable<RehearsalResult.Process> ListNodes() =>
@@ -142,7 +143,7 @@ public sealed class Rehearsal : IAsyncDisposable
     public string LocateNodeFile(string site) => _federation.PathOf(site, "node.conf");
 
     /// <summary>Says how to reach the nodes, and waits for Ctrl+C. The user may now stop and start nodes.</summary>
-    public async Task KeepAsync(CancellationToken cancel)
+    public async Task KeepAsync(CancellationToken cancellationToken)
     {
         _federation.Logged -= OnLogged;
         Say($"""
@@ -157,7 +158,7 @@ public sealed class Rehearsal : IAsyncDisposable
               fedactors doctor --config {LocateNodeFile(Sites.First())}
             """);
         var ends = _launches.Select(async launch =>
-            OfferRestart(launch, await ExplainEndAsync(_federation.Nodes[launch.Name]).WaitAsync(cancel)));
+            OfferRestart(launch, await ExplainEndAsync(_federation.Nodes[launch.Name]).WaitAsync(cancellationToken)));
         await Task.WhenAll(ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -171,22 +172,23 @@ public sealed class Rehearsal : IAsyncDisposable
             await _cluster.DisposeAsync();
     }
 
-    private async Task<RehearsalResult> ConductAsync(CancellationToken cancel)
+    private async Task<RehearsalResult> ConductAsync(CancellationToken cancellationToken)
     {
         var began = _progress.Clock.GetTimestamp();
-        using var hub = await StartHubAsync(cancel);
-        await StartHospitalsAsync(hub, cancel);
+        using var hub = await StartHubAsync(cancellationToken);
+        await StartHospitalsAsync(hub, cancellationToken);
         var researcher = new Researcher(hub, _progress);
-        await ProposeAsync(hub, researcher, cancel);
+        await ProposeAsync(hub, researcher, cancellationToken);
         foreach (var site in Sites)
-            await ApproveAsync(site, cancel);
+            await ApproveAsync(site, cancellationToken);
 
         lock (_starting)
             _restartsNodes = IsCluster || IsExact || !_study.Jobs.Any(job => job.Opened.Trains);
         Say("All hospitals have approved the study. "
             + $"Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
         var submitted = _progress.Clock.GetTimestamp();
-        var results = await RepeatIfHubIsAwayAsync(() => RunJobsAsync(hub, researcher, cancel), cancel);
+        var results =
+            await RepeatIfHubIsAwayAsync(() => RunJobsAsync(hub, researcher, cancellationToken), cancellationToken);
         if (_study.IsFromFile)
             Say($"The jobs took {ResultText.Duration(_progress.Clock.GetElapsedTime(submitted))}.");
 
@@ -197,7 +199,7 @@ public sealed class Rehearsal : IAsyncDisposable
             [.. warnings, .. _dropouts.Values], _progress.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
             [.. ListNodes()])
         {
-            Tested = single is null ? null : FinalEvaluation.Describe(single),
+            Tested = single is null ? null : FinalEvaluationText.Describe(single),
             ModelSha256 = single?.ModelSha256,
             Rounds = _roundSeconds.Count,
             MedianRoundSeconds = _roundSeconds.Values.Order().ElementAtOrDefault(_roundSeconds.Count / 2),
@@ -209,42 +211,43 @@ public sealed class Rehearsal : IAsyncDisposable
     private string LocateJobFile(RehearsedJob job) => _federation.PathOf(Hub, _study.NameFile(job));
 
     // A second submission of the same job changes nothing.
-    private async Task<List<string>> SubmitJobsAsync(Researcher researcher, CancellationToken cancel)
+    private async Task<List<string>> SubmitJobsAsync(Researcher researcher, CancellationToken cancellationToken)
     {
         var names = new List<string>();
         foreach (var job in _study.Jobs)
         {
-            var reply = await researcher.SubmitAsync(_study.Name, LocateJobFile(job), cancel);
+            var reply = await researcher.SubmitAsync(_study.Name, LocateJobFile(job), cancellationToken);
             names.Add(reply.Document.Job);
         }
         return names;
     }
 
-    private async Task<List<JobResult>> RunJobsAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    private async Task<List<JobResult>> RunJobsAsync(
+        HubEndpoint hub, Researcher researcher, CancellationToken cancellationToken)
     {
         var outcomes = new List<PlannedOutcome>();
         var parent = Path.Combine(_folder, "results");
-        foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancel)))
+        foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancellationToken)))
         {
-            await WatchAsync(hub, name, cancel);
+            await WatchAsync(hub, name, cancellationToken);
             var folder = _study.IsFromFile ? Path.Combine(parent, job.Job.ShortName) : _folder;
-            var result = await ResultExport.ExportAsync(hub, name, folder, _progress, cancel);
+            var result = await ResultExport.ExportAsync(hub, name, folder, _progress, cancellationToken);
             outcomes.Add(new PlannedOutcome(job.Job.ShortName, folder, result, Fault: null) { Run = name });
         }
         if (_study.Plan is not null)
         {
-            var study = await researcher.FetchStudyAsync(_study.Name, cancel);
-            await new StudyRun(hub, _progress).ReportAsync(study, outcomes, parent, cancel);
+            var study = await researcher.FetchStudyAsync(_study.Name, cancellationToken);
+            await new StudyRun(hub, _progress).ReportAsync(study, outcomes, parent, cancellationToken);
         }
         return outcomes.ConvertAll(outcome => outcome.Result!);
     }
 
-    private async Task<HubEndpoint> StartHubAsync(CancellationToken cancel)
+    private async Task<HubEndpoint> StartHubAsync(CancellationToken cancellationToken)
     {
         if (IsCluster)
         {
             _cluster = new LocalCluster(_federation);
-            Say($"PostgreSQL runs in {await _cluster.Database.WaitUntilReadyAsync(cancel)}.");
+            Say($"PostgreSQL runs in {await _cluster.Database.WaitUntilReadyAsync(cancellationToken)}.");
             _restartsNodes = true;
         }
         Say($"Starting a hub and {Sites.Count()} hospitals. "
@@ -254,16 +257,17 @@ public sealed class Rehearsal : IAsyncDisposable
         var hubs = _cluster?.WriteHubs(Sites)
             ?? [new NodeLaunch(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"))];
         foreach (var launch in hubs)
-            Launch(launch, cancel);
+            Launch(launch, cancellationToken);
         var silent = hubs.Select(hub => hub.Name).Where(name => !_federation.Nodes[name].IsListening);
         // Ask no port before our hub owns it. With --port, the hub of another federation could answer there.
-        await WaitForAsync(() => Task.FromResult(silent.ToArray()), cancel);
+        await WaitForAsync(() => Task.FromResult(silent.ToArray()), cancellationToken);
         if (IsCluster)
-            await WaitForAsync(() => Task.FromResult<string[]>(Leader is null ? [hubs[0].Name] : []), cancel);
-        return await ConnectAsync(cancel);
+            await WaitForAsync(
+                () => Task.FromResult<string[]>(Leader is null ? [hubs[0].Name] : []), cancellationToken);
+        return await ConnectAsync(cancellationToken);
     }
 
-    private async Task StartHospitalsAsync(HubEndpoint hub, CancellationToken cancel)
+    private async Task StartHospitalsAsync(HubEndpoint hub, CancellationToken cancellationToken)
     {
         // A few nodes start at a time. Otherwise they would keep the hub from answering.
         foreach (var hospitals in _study.Setup.Hospitals.Chunk(4 * Environment.ProcessorCount))
@@ -278,38 +282,42 @@ public sealed class Rehearsal : IAsyncDisposable
                     Cluster = _cluster,
                     Environments = [.. _study.Environments],
                 };
-                Launch(new NodeLaunch(hospital.Site, setup.Write(_progress.Clock)), cancel);
+                Launch(new NodeLaunch(hospital.Site, setup.Write(_progress.Clock)), cancellationToken);
             }
             var sites = Array.ConvertAll(hospitals, hospital => hospital.Site);
-            await WaitForAsync(async () => [.. sites.Except(await ListConnectedAsync(hub, cancel))], cancel);
+            await WaitForAsync(
+                async () => [.. sites.Except(await ListConnectedAsync(hub, cancellationToken))], cancellationToken);
             Say($"Connected: {string.Join(", ", sites)}.");
         }
     }
 
-    private async Task ProposeAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    private async Task ProposeAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancellationToken)
     {
         var file = _federation.PathOf(Hub, "study.conf");
         foreach (var job in _study.Jobs)
-            await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancel);
-        await File.WriteAllTextAsync(file, _study.Write(_progress.Clock.GetUtcNow()), cancel);
+            await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancellationToken);
+        await File.WriteAllTextAsync(file, _study.Write(_progress.Clock.GetUtcNow()), cancellationToken);
         var proposal = researcher.SignStudy(file);
-        await RepeatIfHubIsAwayAsync(() => OperatorClient.AskAsync<StudyDetails>(hub, proposal, cancel), cancel);
+        await RepeatIfHubIsAwayAsync(
+            () => OperatorClient.AskAsync<StudyDetails>(hub, proposal, cancellationToken), cancellationToken);
     }
 
-    private async Task ApproveAsync(string site, CancellationToken cancel)
+    private async Task ApproveAsync(string site, CancellationToken cancellationToken)
     {
         var officer = new DataOfficer(HospitalNode.Read(LocateNodeFile(site)), "rehearsal", _progress.Clock);
-        await WaitForAsync(() => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancel);
-        await Task.Run(() => officer.Decisions.Approve(_study.Name), cancel);
+        await WaitForAsync(
+            () => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancellationToken);
+        await Task.Run(() => officer.Decisions.Approve(_study.Name), cancellationToken);
     }
 
-    private void Launch(NodeLaunch launch, CancellationToken cancel)
+    private void Launch(NodeLaunch launch, CancellationToken cancellationToken)
     {
         _launches.Add(launch);
-        _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts: 0, cancel);
+        _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts: 0, cancellationToken);
     }
 
-    private async Task WatchNodeAsync(LocalNode node, NodeLaunch launch, int restarts, CancellationToken cancel)
+    private async Task WatchNodeAsync(
+        LocalNode node, NodeLaunch launch, int restarts, CancellationToken cancellationToken)
     {
         var wasKilled = NodeLog.WasEndedFromOutside(await node.Ended);
         if (restarts > 0 && NodeLog.RunsAlready(node.Lines))
@@ -321,7 +329,7 @@ public sealed class Rehearsal : IAsyncDisposable
         var wasRemoved = IsCluster && NodeLog.AsksForRestart(node.Lines);
         lock (_starting)
         {
-            var mayGoOn = _restartsNodes && !cancel.IsCancellationRequested && restarts < MostRestarts;
+            var mayGoOn = _restartsNodes && !cancellationToken.IsCancellationRequested && restarts < MaxRestarts;
             if (!mayGoOn || !(wasKilled || wasRemoved))
             {
                 _failure.TrySetResult(fault);
@@ -335,7 +343,7 @@ public sealed class Rehearsal : IAsyncDisposable
                 Say(wasKilled
                     ? $"  {fault.What} The job waits for it, so it is started again."
                     : $"  Node {node.Name} has lost the cluster, and is started again. Its log says why.");
-                _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts + 1, cancel);
+                _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts + 1, cancellationToken);
             }
         }
     }
@@ -350,7 +358,7 @@ public sealed class Rehearsal : IAsyncDisposable
     }
 
     // If the hub does not return, its supervisor reports the failure, and RunAsync cancels this loop.
-    private async Task<T> RepeatIfHubIsAwayAsync<T>(Func<Task<T>> commands, CancellationToken cancel)
+    private async Task<T> RepeatIfHubIsAwayAsync<T>(Func<Task<T>> commands, CancellationToken cancellationToken)
     {
         for (var pauses = 0; ; pauses++)
         {
@@ -360,7 +368,7 @@ public sealed class Rehearsal : IAsyncDisposable
             }
             catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartDeadline.MaxSilence)
             {
-                await Task.Delay(PollInterval, _progress.Clock, cancel);
+                await Task.Delay(PollInterval, _progress.Clock, cancellationToken);
             }
         }
     }
@@ -370,7 +378,7 @@ public sealed class Rehearsal : IAsyncDisposable
     private static async Task<Fault> ExplainEndAsync(LocalNode node) =>
         NodeLog.ExplainEnd(node.Name, await node.Ended, node.Lines, node.LogFile);
 
-    private async Task WaitForAsync(Func<Task<string[]>> listMissing, CancellationToken cancel)
+    private async Task WaitForAsync(Func<Task<string[]>> listMissing, CancellationToken cancellationToken)
     {
         _deadline.Renew();
         while (await listMissing() is [var missing, ..])
@@ -380,16 +388,17 @@ public sealed class Rehearsal : IAsyncDisposable
                     $"Node {missing} is not ready, and has shown no progress for "
                         + $"{StartDeadline.MaxSilence.TotalMinutes} minutes.",
                     _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
-            await Task.Delay(PollInterval, _progress.Clock, cancel);
+            await Task.Delay(PollInterval, _progress.Clock, cancellationToken);
         }
     }
 
-    private static async Task<IEnumerable<string>> ListConnectedAsync(HubEndpoint hub, CancellationToken cancel)
+    private static async Task<IEnumerable<string>> ListConnectedAsync(
+        HubEndpoint hub, CancellationToken cancellationToken)
     {
         try
         {
             var request = new OperatorRequest.ListHospitals();
-            var listing = await OperatorClient.AskAsync<HospitalListing>(hub, request, cancel);
+            var listing = await OperatorClient.AskAsync<HospitalListing>(hub, request, cancellationToken);
             return listing.Hospitals.Where(hospital => hospital.Attached).Select(hospital => hospital.Name);
         }
         catch (FaultException e) when (IsHubAway(e))
@@ -398,9 +407,9 @@ public sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task WatchAsync(HubEndpoint hub, string job, CancellationToken cancel)
+    private async Task WatchAsync(HubEndpoint hub, string job, CancellationToken cancellationToken)
     {
-        await foreach (var reply in OperatorClient.WatchAsync(hub, job, cancel))
+        await foreach (var reply in OperatorClient.WatchAsync(hub, job, cancellationToken))
         {
             switch (reply.Document)
             {

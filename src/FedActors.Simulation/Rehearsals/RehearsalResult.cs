@@ -16,7 +16,8 @@ public sealed record RehearsalResult(
     string Node,
     ImmutableArray<RehearsalResult.Process> Nodes)
 {
-    /// <summary>How the final model did in the hospitals' test, in one sentence; null if they did not test it.</summary>
+    /// <summary>How the final model did in the hospitals' test, in one sentence; null if they did not test
+    /// it.</summary>
     public string? Tested { get; init; }
 
     /// <summary>As in <c>result.json</c>; null for a statistics job.</summary>

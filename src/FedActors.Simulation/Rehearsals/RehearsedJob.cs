@@ -59,7 +59,7 @@ public sealed class RehearsedJob
     /// <param name="freeBytes">The memory that the nodes may use.</param>
     /// <exception cref="FaultException">A simulation or a hub would refuse the job. FA-8002: the memory is too small.
     /// FA-8003: the job needs something that a rehearsal does not have.</exception>
-    public static RehearsedJob Load(SimulationOptions options, long freeBytes, CancellationToken cancel)
+    public static RehearsedJob Load(SimulationOptions options, long freeBytes, CancellationToken cancellationToken)
     {
         var file = options.OpenFile();
         if (file.Read().Terms.StartFrom is { } earlier && !file.TestsPlannedJob)
@@ -67,8 +67,8 @@ public sealed class RehearsedJob
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
                 $"Rehearse '{earlier}' with --keep. "
-                    + $"Then send this job to that hub with 'fedactors job run --study {RehearsedStudy.UsualName}'."));
-        var opened = OpenedJob.Open(file, options, cancel);
+                    + $"Then send this job to that hub with 'fedactors job run --study {RehearsedStudy.DefaultName}'."));
+        var opened = OpenedJob.Open(file, options, cancellationToken);
         var job = new RehearsedJob(opened, opened.Trains ? SimulatedJob.Prepare(opened, options) : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
             throw new FaultException(tooLarge);
@@ -95,7 +95,7 @@ public sealed class RehearsedJob
         var renamed = sites.Where(site => $"{site.Key}" != site.Value)
             .Select(site => $"'{site.Key}' is {site.Value}").ToList();
         if (renamed.Count > 0)
-            _notes.Add($"Nodes need plain names: {ShortList.Of(renamed)}. A hospital's random choices follow "
+            _notes.Add($"Nodes need plain names: {TruncatedList.Of(renamed)}. A hospital's random choices follow "
                 + "from its name, so the model can differ from the simulation's.");
         if (cohort.OfNoHospital.Count > 0)
             _notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them.");
@@ -105,8 +105,8 @@ public sealed class RehearsedJob
         {
             // A node refuses a public number far below its true one, even if the job uses only a few patients.
             double all = records.Train.Count + records.Test.Count;
-            var least = (int)Math.Ceiling(all / HospitalPolicy.MostPatientsPerNominal);
-            return new(sites[records.Hospital], records, Math.Max(patients.GetValueOrDefault(records.Hospital), least));
+            var min = (int)Math.Ceiling(all / HospitalPolicy.MostPatientsPerNominal);
+            return new(sites[records.Hospital], records, Math.Max(patients.GetValueOrDefault(records.Hospital), min));
         }
     }
 

@@ -18,7 +18,7 @@ namespace FedActors.Simulation.Rehearsals;
 public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<RehearsedJob> Jobs)
 {
     /// <summary>The name of the study around a single job.</summary>
-    public const string UsualName = "rehearsal";
+    public const string DefaultName = "rehearsal";
 
     // Around a single job, the user can explore with the running nodes.
     private const int ExploringJobs = 100;
@@ -62,12 +62,13 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
 
     /// <summary>Reads a job, or a study with its jobs, and their patients. Writes nothing.</summary>
     /// <inheritdoc cref="RehearsedJob.Load"/>
-    public static RehearsedStudy Load(SimulationOptions options, long freeBytes, CancellationToken cancel)
+    public static RehearsedStudy Load(SimulationOptions options, long freeBytes, CancellationToken cancellationToken)
     {
         if (StudyFile.ListJobFiles(options.JobFile) is not { } files)
         {
-            var job = RehearsedJob.Load(options, freeBytes, cancel);
-            return new RehearsedStudy(UsualName, $"A rehearsal of the job {job.Job.ShortName} on one machine.", [job]);
+            var job = RehearsedJob.Load(options, freeBytes, cancellationToken);
+            return new RehearsedStudy(
+                DefaultName, $"A rehearsal of the job {job.Job.ShortName} on one machine.", [job]);
         }
         var plan = StudyFile.Read(options.JobFile, options.Catalog);
         var dataset = KeyValuePair.Create("job.dataset", JsonValue.Create(plan.Dataset).ToJsonString());
@@ -75,7 +76,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         [
             .. StudyFile.SortJobFiles(files).Select(
                 file => options with { JobFile = file, Overrides = options.Overrides.Add(dataset), Study = plan })
-                .Select(one => RehearsedJob.Load(one, freeBytes, cancel)),
+                .Select(one => RehearsedJob.Load(one, freeBytes, cancellationToken)),
         ];
         if (jobs.IsEmpty || jobs.Skip(1).Any(job => !SharesHospitals(job, jobs[0])))
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,

@@ -6,7 +6,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// <summary>A table may name its hospitals freely. A site's name must suit a folder and a certificate.</summary>
 public static partial class SiteNames
 {
-    private const int LongestStem = 56;
+    private const int MaxStemLength = 56;
 
     /// <summary>Gives each hospital a different plain name. A hospital keeps its name where it can.</summary>
     public static Dictionary<HospitalId, string> Choose(IEnumerable<HospitalId> hospitals)
@@ -39,7 +39,7 @@ public static partial class SiteNames
         var plain = OtherCharacters().Replace(name, "-").Trim('-');
         if (plain.Length == 0)
             return "hospital";
-        return plain[..Math.Min(plain.Length, LongestStem)];
+        return plain[..Math.Min(plain.Length, MaxStemLength)];
     }
 
     [GeneratedRegex("[^A-Za-z0-9]+")]

@@ -63,7 +63,7 @@ internal sealed class Comparison : IDisposable
     private bool Compares => _options.Compares;
 
     /// <summary>Call this before the federation starts.</summary>
-    public void Begin(CancellationToken cancel)
+    public void Begin(CancellationToken cancellationToken)
     {
         if (CanRepeat())
         {
@@ -74,7 +74,7 @@ internal sealed class Comparison : IDisposable
         // FedActors trains the other models at the same time. A script would compete with itself, for example for a
         // GPU.
         if (Compares && IsBuiltIn)
-            _others = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
+            _others = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
     }
 
     /// <summary>Gives the federation its journal, and the held-out patients for the figures of each round.</summary>
@@ -84,7 +84,7 @@ internal sealed class Comparison : IDisposable
         Judged = IsBuiltIn ? design => _job.Refill(design).Data.Test : null,
     };
 
-    public void Follow(FederationNews news) => _rounds.Follow(news);
+    public void Follow(FederationProgress progress) => _rounds.Follow(progress);
 
     public void Note(string text) => _observer.Note(text);
 
@@ -119,7 +119,7 @@ internal sealed class Comparison : IDisposable
     /// <returns>The report with the comparison.</returns>
     public async Task<ReportView> CompareAsync(
         ReportView report, FinishedJob finished, List<string> findings, SimulatedPrivacy privacy,
-        CancellationToken cancel)
+        CancellationToken cancellationToken)
     {
         var result = finished.Result;
         var model = TrainedModel.Read(result, finished.Weights.As(Model.Facts.Layout));
@@ -128,12 +128,14 @@ internal sealed class Comparison : IDisposable
         if (_others is { IsCompleted: false })
             _observer.Note("The model is saved. The models for the comparison are not ready yet.");
 
-        var trial = await Trial.RunAsync(_job, model.Weights, Folder.Trainers, cancel);
+        var trial = await TestPredictions.RunAsync(_job, model.Weights, Folder.Trainers, cancellationToken);
 
         // A script may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
         var compares = Compares && isMeasured;
-        var others = compares ? await TrainOthersAsync(cancel).WaitAsync(cancel) : Baselines.LeftOut(_job.Data);
+        var others = compares
+            ? await TrainOthersAsync(cancellationToken).WaitAsync(cancellationToken)
+            : Baselines.LeftOut(_job.Data);
 
         var summary = RunMetrics.SummaryOf(_job, model, trial, _threshold, finished, others, privacy);
         var remarks = ListRemarks(summary, result, trial).ToList();
@@ -150,13 +152,13 @@ internal sealed class Comparison : IDisposable
         return report with
         {
             Notes = report.Notes.AddRange(remarks),
-            Comparison = CreateView(summary, result, model, trial, cancel),
+            Comparison = CreateView(summary, result, model, trial, cancellationToken),
         };
     }
 
     public ComparedRun Describe(RunSummary summary, FinishedJob finished)
     {
-        var words = CaseWords.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
+        var words = CaseNouns.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
         return new ComparedRun(summary, [.. _rounds.Lines], words, WasFinished(finished), _rounds.CommittedBefore)
         {
             Warning = Model.FindWarning(RoundRecord.ListIterations(finished.Rounds)),
@@ -186,31 +188,33 @@ internal sealed class Comparison : IDisposable
         return earlier.PlanSha256 != $"{_identity.Job.Hash}";
     }
 
-    private Task<Baselines> TrainOthersAsync(CancellationToken cancel)
+    private Task<Baselines> TrainOthersAsync(CancellationToken cancellationToken)
     {
         if (_others is not null)
             return _others;
         _observer.Note("The model is saved. For the comparison, the simulation now trains the other models.");
-        return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
+        return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
     }
 
-    private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, Trial trial)
+    private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, TestPredictions trial)
     {
         if (trial.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
             yield return $"The {RunMetrics.NameMainMetric(Model)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
-        if (result is { AllHaveTrained: true, Metrics: null } && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
+        if (result is { AllHaveTrained: true, Metrics: null }
+            && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
             yield return "The federated model has also trained on the hospitals' test patients, as it would on real "
                 + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
         if (result.KeptRound is { } kept)
             yield return $"The job keeps the model of round {kept:#,0} of {summary.Rounds:#,0}.";
         if (!trial.All.Undeclared.IsEmpty)
             yield return "The job does not declare these metrics of the script, so they stay at the hospitals: "
-                + $"{PeerText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.";
+                + $"{UntrustedText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.";
     }
 
     private ComparisonView CreateView(
-        RunSummary summary, JobResult result, TrainedModel model, Trial trial, CancellationToken cancel)
+        RunSummary summary, JobResult result, TrainedModel model, TestPredictions trial,
+        CancellationToken cancellationToken)
     {
         var plural = ResultText.Capital(_job.Opened.Source.Story.Plural);
         var view = new ComparisonView(
@@ -222,7 +226,7 @@ internal sealed class Comparison : IDisposable
         if (trial.All.Truth.Rows == 0)
             return view;
         if (IsBuiltIn)
-            view = view with { Images = FillGallery(trial.All, cancel) };
+            view = view with { Images = FillGallery(trial.All, cancellationToken) };
         var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
             || _job.Cohort.OfNoHospital.Count > 0;
         if (knowsMore && summary.Patients.HeldOut > 0)
@@ -230,14 +234,14 @@ internal sealed class Comparison : IDisposable
         return view;
     }
 
-    private ImageGallery FillGallery(Predictions answers, CancellationToken cancel)
+    private ImageGallery FillGallery(Predictions answers, CancellationToken cancellationToken)
     {
         var gallery = new ImageGallery(answers, Model.Facts.Classes, _threshold);
-        var tests = Records.All(_job.Data.TestRecords);
+        var tests = PatientRecords.All(_job.Data.TestRecords);
         if (tests.Table.Files is not { } files)
             return gallery;
         string[] names = [.. gallery.Rows.Select(row => files.Text(tests.Rows[row]) ?? "")];
-        var images = ImagePreviews.Create(names, _job.Opened.Source.Folders, cancel);
+        var images = ImagePreviews.Create(names, _job.Opened.Source.Folders, cancellationToken);
         foreach (var (row, name, image) in gallery.Rows.Zip(names, images))
             gallery.Add(row, name, image);
         return gallery;

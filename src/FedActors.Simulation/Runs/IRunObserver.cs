@@ -35,7 +35,7 @@ public sealed record RunHeader(
 
 /// <summary>A simulated job that is done. Its folder has its result and its report.</summary>
 /// <param name="Story">The job's own words.</param>
-public sealed record RunOutcome(JobResult Result, DataStory Story, string OutDirectory)
+public sealed record RunOutcome(JobResult Result, DataDescription Story, string OutDirectory)
 {
     /// <summary>Null unless the job has trained a model.</summary>
     public ComparedRun? Comparison { get; init; }
@@ -44,7 +44,7 @@ public sealed record RunOutcome(JobResult Result, DataStory Story, string OutDir
     public ImmutableArray<string> Notes { get; init; } = [];
 
     /// <summary>The job's usual access level, unless the observer has heard it; else null.</summary>
-    public string? UsualAccess { get; init; }
+    public string? DefaultAccess { get; init; }
 
     public string Report => Path.Combine(OutDirectory, "report.html");
 }
@@ -57,7 +57,7 @@ public sealed record RunOutcome(JobResult Result, DataStory Story, string OutDir
 public sealed record ComparedRun(
     RunSummary Summary,
     ImmutableArray<RoundLine> Rounds,
-    CaseWords Words,
+    CaseNouns Words,
     bool AlreadyFinished,
     int ResumedAfterRound)
 {

@@ -28,21 +28,21 @@ internal sealed class RoundLog(
     /// <summary>The notes that the user has got before round 1.</summary>
     public ImmutableArray<string> Told => notes;
 
-    public void Follow(FederationNews news)
+    public void Follow(FederationProgress progress)
     {
-        switch (news)
+        switch (progress)
         {
-            case FederationNews.Started started:
+            case FederationProgress.Started started:
                 Start(started.Rounds);
                 break;
-            case FederationNews.RoundEnded ended:
+            case FederationProgress.RoundEnded ended:
                 Add(ended.Round);
                 break;
             // Each start of a simulation has new keys.
-            case FederationNews.AttemptLost attempt when attempt.Number == SumFaults.SecaggSecretsLost:
+            case FederationProgress.AttemptLost attempt when attempt.Number == SumFaults.SecaggSecretsLost:
                 observer.Note($"Round {attempt.Id.Round} was interrupted, so it begins again.");
                 break;
-            case FederationNews.AttemptLost attempt:
+            case FederationProgress.AttemptLost attempt:
                 observer.Note($"{attempt.Number.Code()}: round {attempt.Id.Round}, attempt {attempt.Id.Attempt} "
                     + $"ended without a sum: {attempt.Reason}");
                 break;
@@ -67,7 +67,7 @@ internal sealed class RoundLog(
 
     private IEnumerable<string> ListRemarks()
     {
-        if (job.Opened.DescribeUsualAccess() is { } access)
+        if (job.Opened.DescribeDefaultAccess() is { } access)
             yield return access;
         // This sentence is not among the notes, because the report has a table of these patients.
         if (job.LeftOut.Length > 0)

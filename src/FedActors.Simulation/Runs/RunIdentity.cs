@@ -97,7 +97,7 @@ internal sealed class RunIdentity
             Append(hash, design.Tabulate(validation, job.Opened.Source.Where));
         foreach (var variable in job.Model.Subgroups.Variables)
         {
-            var levels = variable.Value.Evaluate(Records.All([hospital.Train, hospital.Test]));
+            var levels = variable.Value.Evaluate(PatientRecords.All([hospital.Train, hospital.Test]));
             hash.AppendData(MemoryMarshal.AsBytes(levels.AsSpan()));
         }
     }

@@ -25,7 +25,7 @@ internal static class RunMetrics
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
     /// <param name="trial">The federated model on the test patients.</param>
     public static RunSummary SummaryOf(
-        SimulatedTraining job, TrainedModel file, Trial trial, double threshold, FinishedJob model,
+        SimulatedTraining job, TrainedModel file, TestPredictions trial, double threshold, FinishedJob model,
         Baselines baselines, SimulatedPrivacy privacy)
     {
         var schedule = job.Model.Schedule;
@@ -74,7 +74,7 @@ internal static class RunMetrics
     {
         var metrics = HeldOutEvaluation.FindMetrics(record);
         var dropped = record.Dropped.Select(drop =>
-            new RoundDropout($"{drop.Hospital}", Names.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"));
+            new RoundDropout($"{drop.Hospital}", EnumNames.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"));
         return new RoundLine(
             record.Id.Round, record.Id.Attempt, [.. record.Included.Select(hospital => $"{hospital}")], [.. dropped],
             record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
@@ -100,7 +100,7 @@ internal static class RunMetrics
             + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them."];
     }
 
-    private static ComparedMetrics MetricsOf(FederatedData data, Trial trial, double threshold)
+    private static ComparedMetrics MetricsOf(FederatedData data, TestPredictions trial, double threshold)
     {
         if (ComparedMetrics.Of(trial.All, threshold) is not { } all)
             return ComparedMetrics.Fail(data.Test.Rows, Untested) with { ByHospital = [] };
@@ -167,7 +167,7 @@ internal static class RunMetrics
         var spent = privacy.Spent.Select(one =>
             new HospitalPrivacy($"{one.Hospital}", one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon));
         var multiplier = result.Privacy.NoiseMultiplier ?? noise.Multiplier;
-        return new PrivacySummary(Names.Of(mode), cost.Epsilon, cost.Delta, multiplier, [.. spent])
+        return new PrivacySummary(EnumNames.Of(mode), cost.Epsilon, cost.Delta, multiplier, [.. spent])
         {
             Releases = noise.Budget.Releases,
             Shares = noise.ChooseGrid(job.Invited).Shares,

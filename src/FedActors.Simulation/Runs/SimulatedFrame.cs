@@ -21,7 +21,7 @@ public static class SimulatedFrame
     /// <exception cref="FaultException">The job or its patients have faults, or a sum ends the job.</exception>
     public static async Task<NotebookResult> RunAsync(
         NotebookRequest request, Func<JobFile, SimulationOptions, Task<RunOutcome>> simulate, ProgressLog progress,
-        CancellationToken cancel)
+        CancellationToken cancellationToken)
     {
         var frame = request.RequireFrame();
         var source = request.ReadJob();
@@ -40,7 +40,7 @@ public static class SimulatedFrame
         // A training recognises its own earlier run. Any other job writes its report last.
         if (!file.Trains && File.Exists(Path.Combine(folder, "report.html")))
         {
-            var stored = await File.ReadAllBytesAsync(Path.Combine(folder, "result.json"), cancel);
+            var stored = await File.ReadAllBytesAsync(Path.Combine(folder, "result.json"), cancellationToken);
             return new NotebookResult(JobResult.Parse(stored), folder);
         }
         var done = await simulate(file, options);
@@ -51,17 +51,17 @@ public static class SimulatedFrame
 
     /// <summary>The columns and variables as a simulation of the request's job would declare them.</summary>
     /// <exception cref="FaultException">The job or its patients have faults.</exception>
-    public static DataDictionary DeclareColumns(NotebookRequest request, CancellationToken cancel)
+    public static DataDictionary DeclareColumns(NotebookRequest request, CancellationToken cancellationToken)
     {
         var file = request.ReadJob().Open(request.ReadVocabulary());
         var source = request.RequireFrame().ToSource();
-        var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        var table = PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
         return new SimulatedColumns(file, file.Read(), table, source).Declared;
     }
 
     private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)
     {
-        var file = source.Rename(ContentName.None).Open(study);
+        var file = source.Rename(ContentBasedName.None).Open(study);
         var job = file.Read();
         using var content = new CanonicalWriter("FA/simulated/v1");
         content.Text(SoftwareVersion.Text).Digest(job.Compile().Hash).Digest(frame.Hash());
@@ -69,6 +69,6 @@ public static class SimulatedFrame
         if (file.Network is { } network)
             content.Digest(RunIdentity.HashFiles(network, frame.ToTable(), frame.ToSource().Folders));
         var start = source.FindName() is { Length: > 0 } own ? own : job.Settings.Analysis;
-        return ContentName.Write(start, content.Hash());
+        return ContentBasedName.Write(start, content.Hash());
     }
 }

@@ -39,38 +39,38 @@ public sealed class SimulationRun
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run, or a sum ends the job.
     /// Most of these faults are found before round 1.</exception>
     public static Task<RunOutcome> RunAsync(
-        SimulationOptions options, IRunObserver observer, CancellationToken cancel) =>
-        RunAsync(options.OpenFile(), options, observer, cancel);
+        SimulationOptions options, IRunObserver observer, CancellationToken cancellationToken) =>
+        RunAsync(options.OpenFile(), options, observer, cancellationToken);
 
     /// <inheritdoc cref="RunAsync(SimulationOptions, IRunObserver, CancellationToken)"/>
     /// <param name="file">The file that the options name.</param>
     public static async Task<RunOutcome> RunAsync(
-        JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancel)
+        JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellationToken)
     {
         FederationWarmUp.Begin(hasJournal: file.Trains);
-        var opened = OpenedJob.Open(file, options, cancel).FitMasks();
+        var opened = OpenedJob.Open(file, options, cancellationToken).FitMasks();
         await using var network = opened.OpenRunner(observer.Note);
-        var job = SimulatedJob.Prepare(await opened.ReadFilesAsync(network?.Runner, cancel), options);
+        var job = SimulatedJob.Prepare(await opened.ReadFilesAsync(network?.Runner, cancellationToken), options);
         var unseen = options.LeavesHospitalsOut ? new UnseenHospitals(job, options, observer, TrainFoldAsync) : null;
         using var comparison = job.Training is { } training ? new Comparison(job, training, options, observer) : null;
-        return await new SimulationRun(job, options, comparison, unseen).RunAsync(cancel);
+        return await new SimulationRun(job, options, comparison, unseen).RunAsync(cancellationToken);
     }
 
     // A fold keeps no journal and no ledger. Masks would take time, and change no sum.
     private static async Task<FinishedJob> TrainFoldAsync(
-        SimulatedJob fold, SimulationOptions options, CancellationToken cancel)
+        SimulatedJob fold, SimulationOptions options, CancellationToken cancellationToken)
     {
         var run = new SimulationRun(fold, options);
         using var privacy = run.OpenLedgers();
-        return await run.FederateAsync(privacy, masks: false, cancel);
+        return await run.FederateAsync(privacy, masks: false, cancellationToken);
     }
 
-    private async Task<RunOutcome> RunAsync(CancellationToken cancel)
+    private async Task<RunOutcome> RunAsync(CancellationToken cancellationToken)
     {
-        _comparison?.Begin(cancel);
+        _comparison?.Begin(cancellationToken);
         using var privacy = OpenLedgers();
-        Pages.WarmUp(_job.Training?.Model.Facts);
-        var finished = await FederateAsync(privacy, masks: null, cancel);
+        PageRenderer.WarmUp(_job.Training?.Model.Facts);
+        var finished = await FederateAsync(privacy, masks: null, cancellationToken);
 
         var result = finished.Result;
         var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Job.ShortName));
@@ -89,13 +89,13 @@ public sealed class SimulationRun
         {
             results.ProtectSimulation();
             results.WriteResult(result);
-            outcome = outcome with { Notes = view.Notes, UsualAccess = _job.Opened.DescribeUsualAccess() };
+            outcome = outcome with { Notes = view.Notes, DefaultAccess = _job.Opened.DescribeDefaultAccess() };
         }
         else
         {
-            view = await _comparison.CompareAsync(view, finished, _findings.List(), privacy, cancel);
+            view = await _comparison.CompareAsync(view, finished, _findings.List(), privacy, cancellationToken);
             if (_unseen is not null)
-                view = await _unseen.AddToAsync(view, _comparison.Folder.Trainers, cancel);
+                view = await _unseen.AddToAsync(view, _comparison.Folder.Trainers, cancellationToken);
             outcome = outcome with { Comparison = _comparison.Describe(view.Comparison!.Summary, finished) };
         }
         results.WriteReport(view);
@@ -111,7 +111,8 @@ public sealed class SimulationRun
             _comparison?.Folder.Ledgers, _job.CountPatients(), TimeProvider.System, patientId: patientId);
     }
 
-    private async Task<FinishedJob> FederateAsync(SimulatedPrivacy privacy, bool? masks, CancellationToken cancel)
+    private async Task<FinishedJob> FederateAsync(
+        SimulatedPrivacy privacy, bool? masks, CancellationToken cancellationToken)
     {
         var setup = new FederationSetup
         {
@@ -131,7 +132,7 @@ public sealed class SimulationRun
                 one => one.Hospital, IHospitalData (one) => _findings.Watch(one, trainers[one.Hospital]));
             await using var federation = InProcessFederation.Start(
                 _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.AddTo(setup) ?? setup);
-            var finished = await federation.RunAsync(Follow, cancel);
+            var finished = await federation.RunAsync(Follow, cancellationToken);
             foreach (var warning in _scriptWarnings.Distinct())
                 finished = finished with { Result = finished.Result.Warn(TrainingFaults.ScriptRemembers, warning) };
             return finished;
@@ -142,10 +143,10 @@ public sealed class SimulationRun
         }
     }
 
-    private void Follow(FederationNews news)
+    private void Follow(FederationProgress progress)
     {
-        _comparison?.Follow(news);
-        _options.Watch(news);
+        _comparison?.Follow(progress);
+        _options.Watch(progress);
     }
 
     // The scripts of all hospitals often say the same.

@@ -26,7 +26,8 @@ using FedActors.Tables.Patients;
 namespace FedActors.Simulation.Runs;
 
 /// <summary>Runs the federation of one fold.</summary>
-internal delegate Task<FinishedJob> TrainFold(SimulatedJob fold, SimulationOptions options, CancellationToken cancel);
+internal delegate Task<FinishedJob> TrainFold(
+    SimulatedJob fold, SimulationOptions options, CancellationToken cancellationToken);
 
 /// <summary>Tests a training at hospitals that took no part in it.</summary>
 public sealed class UnseenHospitals
@@ -70,7 +71,7 @@ public sealed class UnseenHospitals
     /// <param name="report">Has the comparison of the whole job.</param>
     /// <param name="folder">Where a script may work.</param>
     /// <exception cref="FaultException">All folds fail.</exception>
-    internal async Task<ReportView> AddToAsync(ReportView report, string folder, CancellationToken cancel)
+    internal async Task<ReportView> AddToAsync(ReportView report, string folder, CancellationToken cancellationToken)
     {
         var unseen = new List<UnseenHospital>();
         var failures = new List<Fault>();
@@ -80,7 +81,7 @@ public sealed class UnseenHospitals
             _observer.Note($"Training without {hospital.Hospital}: {at + 1:#,0} of {hospitals.Length:#,0}.");
             try
             {
-                unseen.Add(await TestAsync(hospital.Hospital, folder, cancel));
+                unseen.Add(await TestAsync(hospital.Hospital, folder, cancellationToken));
             }
             catch (FaultException e)
             {
@@ -102,19 +103,20 @@ public sealed class UnseenHospitals
 
     private bool ReadsHospital(string column) => _whole.Run.Job.Columns.AddSources([column]).Any(StudyPlan.IsHospital);
 
-    private async Task<UnseenHospital> TestAsync(HospitalId hospital, string folder, CancellationToken cancel)
+    private async Task<UnseenHospital> TestAsync(
+        HospitalId hospital, string folder, CancellationToken cancellationToken)
     {
         var own = Cohort.Hospitals.Single(one => one.Hospital == hospital);
-        var patients = Records.All([own.Train, own.Validation, own.Test]);
+        var patients = PatientRecords.All([own.Train, own.Validation, own.Test]);
         var rows = ListOtherRows(hospital);
         var options = _options with
         {
             Queried = _whole.Opened.Queried.KeepRows(rows),
             Overrides = [.. _options.Overrides, .. ListChangedKeys(hospital)],
         };
-        var opened = OpenedJob.Open(options.OpenFile(), options, cancel).FitMasks();
-        var fold = SimulatedJob.Prepare(await opened.ReadFilesAsync(_whole.Opened.Runner, cancel), options);
-        var finished = await _train(fold, options, cancel);
+        var opened = OpenedJob.Open(options.OpenFile(), options, cancellationToken).FitMasks();
+        var fold = SimulatedJob.Prepare(await opened.ReadFilesAsync(_whole.Opened.Runner, cancellationToken), options);
+        var finished = await _train(fold, options, cancellationToken);
 
         var training = fold.Training!.Refill(finished.Result.ModelFacts!.Design);
         var threshold = training.Model.ChooseThreshold(training.Data);
@@ -123,12 +125,12 @@ public sealed class UnseenHospitals
         // A network's terms have the scales of its fold.
         if (model.Facts.Network is not null)
             test = test with { Model = training.Model };
-        var trial = await Trial.RunAsync(test, model.Weights, folder, cancel);
+        var trial = await TestPredictions.RunAsync(test, model.Weights, folder, cancellationToken);
         var federated = ComparedMetrics.Of(trial.All, threshold) ?? throw Refuse(
             "The script sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
 
         var others = _options.Compares
-            ? await BaselineRuns.StartAsync(test, threshold, folder, cancel)
+            ? await BaselineRuns.StartAsync(test, threshold, folder, cancellationToken)
             : Baselines.LeftOut(test.Data);
         return new UnseenHospital($"{hospital}", federated, others.Alone.Mean, others.Pooled);
     }
@@ -175,7 +177,7 @@ public sealed class UnseenHospitals
     }
 
     // The patients get the preparation of the fold's model, as they would in 'fedactors predict'.
-    private SimulatedTraining Aim(SimulatedTraining fold, TrainedModel model, Records patients)
+    private SimulatedTraining Aim(SimulatedTraining fold, TrainedModel model, PatientRecords patients)
     {
         var table = model.Known(Cohort.Table);
         if (TableRules.FindMismatch(model.Design.Columns, model.Design.Target, table) is { } mismatch)
@@ -189,7 +191,7 @@ public sealed class UnseenHospitals
     }
 
     // A script prepares its inputs itself, and takes all its patients from one table.
-    private SimulatedTraining AimProgram(Records patients, int[] otherRows)
+    private SimulatedTraining AimProgram(PatientRecords patients, int[] otherRows)
     {
         var design = _whole.Model.Facts.Design;
         var usable = patients.Usable(design);

@@ -86,7 +86,8 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         var job = file.Read();
         if (!file.Trains)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                $"The analysis {PeerText.Safe(job.Settings.Analysis)} trains no model.", $"{file.Path}: job.analysis",
+                $"The analysis {UntrustedText.Safe(job.Settings.Analysis)} trains no model.",
+                $"{file.Path}: job.analysis",
                 $"Run 'fedactors simulate {file.Path}' without --folds, --repeat and --sweep, or remove the key."));
         return job.Terms;
     }

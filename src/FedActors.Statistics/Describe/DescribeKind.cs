@@ -34,7 +34,7 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
         var inputs = Bind(settings, job);
         if (job.HasNoise)
             return new NoisyDescription(inputs).Compose();
-        var description = new DescribePatients(inputs);
-        return new Sequence(description.Cohort, new CheckHospitals(job, description.Cohort), description);
+        var description = new DescriptionStage(inputs);
+        return new AnalysisSequence(description.Cohort, new DataCheckStage(job, description.Cohort), description);
     }
 }

@@ -36,7 +36,7 @@ public sealed record DescribeSettings : IListsColumns
         if (!Target.Labels.IsEmpty)
             throw SettingFault.Forbid("target", "a description cannot divide its patients by several labels");
         if (By is not { } by)
-            return RefuseSurvival(Target.ToPlan(usualKind: null));
+            return RefuseSurvival(Target.ToPlan(defaultKind: null));
         if (!Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "by", "A description takes either by or target.",
                 "Remove one of them.");

@@ -16,8 +16,8 @@ public sealed record DescribedColumns(JobContext Job, ImmutableArray<DeclaredCol
     /// <summary>Those of the inputs and of the target.</summary>
     public ImmutableArray<string> Names => [.. Inputs.Select(input => input.Name).Union(Target.Columns)];
 
-    /// <inheritdoc cref="ReachedColumns.Disclose"/>
-    public Disclosure Reached => ReachedColumns.Disclose(Job, Names);
+    /// <inheritdoc cref="AccessedColumns.Disclose"/>
+    public AnalysisLimits Reached => AccessedColumns.Disclose(Job, Names);
 
     /// <summary>The rows that have a group. Held-out patients count like all others.</summary>
     public Selection SelectRows() => Target.SelectRows(new Selection { UsesHeldOut = true }, Job.Columns);

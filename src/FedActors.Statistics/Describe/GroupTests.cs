@@ -46,11 +46,11 @@ internal static class GroupTests
     /// <param name="groups">The counts of each group by value. Every value occurs.</param>
     public static ResultTest TestCounts(string name, double[][] groups)
     {
-        var freedom = (groups.Length - 1) * (groups[0].Length - 1);
-        var correction = freedom == 1 ? 0.5 : 0;
+        var degreesOfFreedom = (groups.Length - 1) * (groups[0].Length - 1);
+        var correction = degreesOfFreedom == 1 ? 0.5 : 0;
         var statistic = groups.SelectMany(group => group).Zip(ListExpected(groups),
             (count, expected) => Square(Math.Max(0, Math.Abs(count - expected) - correction)) / expected).Sum();
-        return Significance.TestChiSquare(name, statistic, freedom);
+        return Significance.TestChiSquare(name, statistic, degreesOfFreedom);
     }
 
     /// <summary>Fisher's exact test of a table of two by two. It has no statistic.</summary>
@@ -59,16 +59,16 @@ internal static class GroupTests
         var first = groups[0].Sum();
         var second = groups[1].Sum();
         var drawn = groups[0][0] + groups[1][0];
-        var observed = FindLogChance(groups[0][0]);
+        var observed = FindLogProbability(groups[0][0]);
         var p = 0.0;
         for (var count = Math.Max(0, drawn - second); count <= Math.Min(first, drawn); count++)
         {
-            if (FindLogChance(count) is var chance && chance <= observed + 1e-7)
-                p += Math.Exp(chance);
+            if (FindLogProbability(count) is var probability && probability <= observed + 1e-7)
+                p += Math.Exp(probability);
         }
         return new ResultTest(name, double.NaN, double.NaN, Math.Min(1, p));
 
-        double FindLogChance(double count) =>
+        double FindLogProbability(double count) =>
             Choose(first, count) + Choose(second, drawn - count) - Choose(first + second, drawn);
 
         static double Choose(double all, double some) => SpecialFunctions.BinomialLn((int)all, (int)some);

@@ -11,8 +11,8 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.Describe;
 
-/// <summary>The analysis <c>describe</c> with noise. Each patient adds to the cells of each <see cref="NoisyColumn"/>
-/// in her group. The columns share the budget equally.</summary>
+/// <summary>The analysis <c>describe</c> with differential privacy. Each patient adds to the cells of each
+/// <see cref="NoisyColumn"/> in her group. The columns share the budget equally.</summary>
 internal sealed class NoisyDescription
 {
     // A mean or a share needs so many times the noise of its patients.
@@ -60,19 +60,19 @@ internal sealed class NoisyDescription
 
     private double Weight => 1 / Math.Sqrt(_columns.Length);
 
-    public Sequence Compose()
+    public AnalysisSequence Compose()
     {
         var query = new CellsQuery([.. _columns.Select(column => column.Encoding)], GroupLength, Weight);
         var cells = _cohort.CreateQuestion(Groups * GroupLength, () => query);
-        var limits = new Disclosure(MostRounds: 0)
+        var limits = new AnalysisLimits(MaxRounds: 0)
         {
-            Work = [DescribePatients.Work],
+            Work = [DescriptionStage.Work],
             Variables = _variables,
-            MostCells = (long)(Groups + 1) * GroupLength,
+            MaxCells = (long)(Groups + 1) * GroupLength,
         };
         const string Sums = "counts of patients for each value, and sums of each number and of its square, by group";
-        var counts = new RepeatedSum(_cohort, "count", Sums, _ => cells) { Longest = new(cells.Length) };
-        return new Sequence(_cohort, counts, new Publication(limits, Publish));
+        var counts = new RepeatedSum(_cohort, "count", Sums, _ => cells) { MaxVectorLengths = new(cells.Length) };
+        return new AnalysisSequence(_cohort, counts, new PublicationStage(limits, Publish));
     }
 
     private static NoisyColumn Bind(DataDictionary dictionary, string name)
@@ -83,20 +83,21 @@ internal sealed class NoisyDescription
     }
 
     private static NoisyColumn BindGroups(Expression by) =>
-        by.Kind != ValueKind.Number && by.Levels.Length <= PatientStatistics.FindMostClasses(by.Name)
+        by.Kind != ValueKind.Number && by.Levels.Length <= PatientStatistics.FindMaxClasses(by.Name)
             ? new NoisyColumn(by, Range: null)
             : throw SettingFault.Forbid(
                 "by", $"'{by.Name}' is no boolean, and no category of up to eight values");
 
-    private PatientNeed MeasureNeed(double noise)
+    private RequiredSampleSize MeasureNeed(double noise)
     {
         var hasNumbers = _columns.Any(column => column.Range is not null);
         var variance = noise * noise * _columns.Length;
         var ofGroup = Math.Max(variance * (hasNumbers ? PatientsPerVariance : 2), 10 * Math.Sqrt(variance));
-        return new PatientNeed("for a noise that is smaller than the sampling error", Groups * ofGroup, Events: 0);
+        return new RequiredSampleSize(
+            "for a noise that is smaller than the sampling error", Groups * ofGroup, Events: 0);
     }
 
-    private JobResult Publish(State state, JobResult result)
+    private JobResult Publish(AnalysisState state, JobResult result)
     {
         var groups = ReadGroups(RepeatedSum.Read(state)!);
         var table = new Table(_cohort, groups);
@@ -112,7 +113,7 @@ internal sealed class NoisyDescription
             .WithUnits(_columns.Select(one => KeyValuePair.Create(one.Value.Column!.Name, one.Value.Column.Unit)));
         if (table.Hidden.Count > 0)
             result = result.Warn(NoiseFaults.HiddenByNoise,
-                $"The noise hides figures of {ShortList.Quote(table.Hidden)}. "
+                $"The noise hides figures of {TruncatedList.Quote(table.Hidden)}. "
                 + "Describe fewer columns, declare narrower ranges, include more patients, or raise privacy.epsilon.",
                 table.Hidden);
         return NoisyEstimate.AddShares(result, table.Shown);
@@ -163,7 +164,7 @@ internal sealed class NoisyDescription
             Rows.Add(new PatientsRow(column, value, statistic, read(groups[0]), [.. byGroup]));
         }
 
-        public void AddColumn(NoisyColumn column, int place)
+        public void AddColumn(NoisyColumn column, int index)
         {
             var before = Rows.Count;
             if (column.Range is { } range)
@@ -176,13 +177,13 @@ internal sealed class NoisyDescription
                     group => Measure(group, (known, noise) => NoisyEstimate.MeasureShare(known, cell, noise)));
             if (Rows.Skip(before).Any(row => row.Figures.Contains(double.NaN)))
                 Hidden.Add(column.Name);
-            AddRow(column.Name, "", "missing", group => cohort.Show(group.Columns[place][^1], group.Noise));
+            AddRow(column.Name, "", "missing", group => cohort.Show(group.Columns[index][^1], group.Noise));
 
             T? Measure<T>(Group group, Func<double[], double, T> measure) where T : struct
             {
-                var known = group.Columns[place][..^1];
-                var least = Math.Max(cohort.Job.MinimumCount, PatientsPerNoise * group.Noise * Math.Sqrt(known.Length));
-                return known.Sum() < least ? null : measure(known, group.Noise);
+                var known = group.Columns[index][..^1];
+                var min = Math.Max(cohort.Job.MinimumCount, PatientsPerNoise * group.Noise * Math.Sqrt(known.Length));
+                return known.Sum() < min ? null : measure(known, group.Noise);
             }
         }
 

@@ -38,5 +38,5 @@ public sealed record PatientStatistics(
 
     /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table. But a
     /// table by hospital has every hospital.</summary>
-    public static int FindMostClasses(string column) => StudyPlan.IsHospital(column) ? int.MaxValue : 8;
+    public static int FindMaxClasses(string column) => StudyPlan.IsHospital(column) ? int.MaxValue : 8;
 }

@@ -33,15 +33,15 @@ public static class PublishedStatistics
     public static PatientStatistics Read(JobResult result) => result.Description.Deserialize<PatientStatistics>(Json)!;
 
     /// <summary>The most numbers in the table of these columns, whatever the patients are.</summary>
-    internal static long CountMostCells(DescribedColumns table)
+    internal static long CountMaxCells(DescribedColumns table)
     {
         var target = table.Target;
-        var rows = 1 + table.Inputs.Sum(CountMostRows);
+        var rows = 1 + table.Inputs.Sum(CountMaxRows);
         if (target.Column.Length == 0)
             return rows;
         // A target that does not divide the patients is described like an input.
-        var undivided = rows + CountMostRows(target.AsInput());
-        if (target.Classes.Length > PatientStatistics.FindMostClasses(target.Column))
+        var undivided = rows + CountMaxRows(target.AsInput());
+        if (target.Classes.Length > PatientStatistics.FindMaxClasses(target.Column))
             return undivided;
         var groups = Math.Max(2, target.Classes.Length);
         return Math.Max(undivided, rows * (1 + groups));
@@ -77,7 +77,7 @@ public static class PublishedStatistics
     }
 
     // A number has five statistics. Each column also has a row for its missing values.
-    private static long CountMostRows(DeclaredColumn input) =>
+    private static long CountMaxRows(DeclaredColumn input) =>
         1 + (input.Type == ColumnType.Category ? input.Values.Length : 5);
 
     private sealed class CountOrNull : JsonConverter<long>

@@ -20,12 +20,12 @@ public sealed record NumberSummary(
 /// <param name="Centre">Near the mean.</param>
 public sealed record QuartileCounts(Histogram Bins, double Centre)
 {
-    private const int MostParts = 100;
+    private const int MaxParts = 100;
 
     private static readonly double[] Shares = [0.25, 0.5, 0.75];
 
     /// <summary>Each quartile lies between two ranks, and each rank's bin is divided.</summary>
-    public static int MostLength => CountsAt + 2 * Shares.Length * (2 * (MostParts + 2) + 2) + 3;
+    public static int MaxLength => CountsAt + 2 * Shares.Length * (2 * (MaxParts + 2) + 2) + 3;
 
     public int Length => CountsAt + Bins.Length;
 
@@ -70,11 +70,11 @@ public sealed record QuartileCounts(Histogram Bins, double Centre)
     private static IEnumerable<double> Divide(double from, double to)
     {
         var exponent = -15;
-        while (exponent < 22 && PortableMath.Raise(10, exponent) * MostParts < to - from)
+        while (exponent < 22 && PortableMath.Raise(10, exponent) * MaxParts < to - from)
             exponent++;
         var power = PortableMath.Raise(10, Math.Abs(exponent));
         var first = Math.Floor(exponent < 0 ? from * power : from / power);
-        var numbers = Enumerable.Range(0, MostParts + 2)
+        var numbers = Enumerable.Range(0, MaxParts + 2)
             .Select(k => exponent < 0 ? (first + k) / power : (first + k) * power)
             .Where(number => number >= from && number < to);
         return numbers.SelectMany(number => (double[])[number, Math.BitIncrement(number)]).Append(from).Append(to);

@@ -24,7 +24,7 @@ public sealed record TableColumn(DeclaredColumn Input)
     private string Others => Input.Values.Contains("other", StringComparer.OrdinalIgnoreCase) ? "rare values" : "other";
 
     /// <summary>The patients with any value, and then those with each level.</summary>
-    public double[] CountLevels(Records records)
+    public double[] CountLevels(PatientRecords records)
     {
         var counter = new PatientCounter(1 + Levels.Length);
         foreach (var (i, level) in ListLevels(records).Index())
@@ -38,14 +38,14 @@ public sealed record TableColumn(DeclaredColumn Input)
     }
 
     /// <summary>The records of each level.</summary>
-    public IEnumerable<Records> Divide(Records records)
+    public IEnumerable<PatientRecords> Divide(PatientRecords records)
     {
         var levels = ListLevels(records);
         return Levels.Select((_, level) => records.Keep(Array.ConvertAll(levels, own => own == level)));
     }
 
     /// <summary>One number for each patient who has a value.</summary>
-    public double[] ListMeans(Records records)
+    public double[] ListMeans(PatientRecords records)
     {
         var values = ValueReader.ReadNumbers(records.Table.Find(Input.Name)!).Read(records);
         if (!records.HasSeveralRows)
@@ -58,7 +58,7 @@ public sealed record TableColumn(DeclaredColumn Input)
     private static double FindMean(double[] values) => values[0] + values.Average(value => value - values[0]);
 
     /// <summary>The level of each record; -1 for a missing value.</summary>
-    internal int[] ListLevels(Records records)
+    internal int[] ListLevels(PatientRecords records)
     {
         var column = records.Table.Find(Input.Name)!;
         if (IsCategory)

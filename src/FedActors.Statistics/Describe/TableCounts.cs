@@ -30,10 +30,11 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
     };
 
     /// <summary>The records of each line.</summary>
-    public List<Records> ListLines(Records records) => [.. _by?.Divide(records).Take(Groups.Length) ?? [], records];
+    public List<PatientRecords> ListLines(PatientRecords records) =>
+        [.. _by?.Divide(records).Take(Groups.Length) ?? [], records];
 
     /// <summary>One hospital's numbers.</summary>
-    public double[] Count(Records records)
+    public double[] Count(PatientRecords records)
     {
         var lines = ListLines(records);
         var columns = new double[Columns.Length][];
@@ -69,10 +70,10 @@ public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColu
     private static long[] ToCounts(ReadOnlySpan<double> totals) =>
         Array.ConvertAll(totals.ToArray(), count => (long)count);
 
-    private static double[] Count(TableColumn column, List<Records> lines) =>
+    private static double[] Count(TableColumn column, List<PatientRecords> lines) =>
         [.. lines.SelectMany(column.CountLevels), .. column.IsNumber ? SumMoments(column, lines[^1]) : []];
 
-    private static double[] SumMoments(TableColumn column, Records records) =>
+    private static double[] SumMoments(TableColumn column, PatientRecords records) =>
         MomentSums.Sum(column.ListMeans(records), centre: 0);
 
     // The deviation of a sample divides by n - 1.

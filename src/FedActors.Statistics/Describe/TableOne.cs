@@ -30,7 +30,7 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
     private const int All = ColumnCounts.All;
 
     // Below this, the chi-square test is only approximate.
-    private const double LeastExpected = 5;
+    private const double MinExpected = 5;
 
     private readonly List<PatientsRow> _rows = [];
     private readonly List<Comparison> _comparisons = [];
@@ -85,7 +85,7 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
         if (sparse.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "
-            + $"'{string.Join("', '", sparse)}': a cell expects fewer than {LeastExpected} patients.", sparse);
+            + $"'{string.Join("', '", sparse)}': a cell expects fewer than {MinExpected} patients.", sparse);
     }
 
     private string DescribeQuartiles()
@@ -184,7 +184,7 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
             tests.Add(GroupTests.TestExactly($"{name}: Fisher", groups));
         _comparisons.Add(new Comparison(tests, new(name, GroupTests.CompareShares(groups)))
         {
-            IsSparse = !isTwoByTwo && GroupTests.ListExpected(groups).Min() < LeastExpected,
+            IsSparse = !isTwoByTwo && GroupTests.ListExpected(groups).Min() < MinExpected,
         });
     }
 

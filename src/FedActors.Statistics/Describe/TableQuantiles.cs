@@ -21,10 +21,10 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
     private int Lines => first.Groups.Length + 1;
 
     /// <summary>A number's quartiles are longer than its histogram.</summary>
-    public static long MeasureLongest(TableCounts table) =>
-        (long)table.Columns.Count(column => column.IsNumber) * table.Lines * QuartileCounts.MostLength;
+    public static long MeasureMaxLengths(TableCounts table) =>
+        (long)table.Columns.Count(column => column.IsNumber) * table.Lines * QuartileCounts.MaxLength;
 
-    public double[] CountHistograms(Records records) =>
+    public double[] CountHistograms(PatientRecords records) =>
         CountEach(records, (column, _, values) => _numbers[column].Bins.Count(values));
 
     public List<ColumnHistogram> ReadHistograms(ImmutableArray<double> totals)
@@ -54,7 +54,7 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
     public static int MeasureQuartiles(List<ColumnHistogram> histograms) =>
         histograms.SelectMany(histogram => histogram.PlanQuartiles()).Sum(line => line?.Length ?? 0);
 
-    public double[] CountQuartiles(List<ColumnHistogram> histograms, Records records)
+    public double[] CountQuartiles(List<ColumnHistogram> histograms, PatientRecords records)
     {
         var plans = histograms.ConvertAll(histogram => histogram.PlanQuartiles());
         return CountEach(records, (column, line, values) => plans[column][line]?.Count(values) ?? []);
@@ -78,9 +78,9 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
     }
 
     // Column after column, and line after line in each.
-    private double[] CountEach(Records records, LineCounter count)
+    private double[] CountEach(PatientRecords records, LineCounter count)
     {
-        List<Records> lines = [.. table.ListLines(records).Take(first.Groups.Length), records];
+        List<PatientRecords> lines = [.. table.ListLines(records).Take(first.Groups.Length), records];
         var columns = new double[_numbers.Count][];
         Parallel.For(0, columns.Length, k => columns[k] =
             [.. lines.SelectMany((own, line) => count(k, line, _numbers[k].Column.ListMeans(own)))]);

@@ -7,11 +7,11 @@ using FedActors.Statistics.FormulaFits;
 
 namespace FedActors.Statistics.Effects;
 
-/// <summary>Publishes the covariance matrix and the contrasts of a regression without noise.</summary>
+/// <summary>Publishes the covariance matrix and the contrasts of a regression without differential privacy.</summary>
 internal sealed class CoefficientSums
 {
     // A larger matrix would not stay within the maximum-cells of a new policy.
-    private const int MostCoefficients = 50;
+    private const int MaxCoefficients = 50;
 
     private readonly Contrasts _contrasts;
     private readonly bool _isTooLarge;
@@ -22,19 +22,19 @@ internal sealed class CoefficientSums
     {
         var widest = asked.ListCoefficients(asked.WidestDesign);
         _contrasts = new Contrasts(contrasts, widest.ConvertAll(coefficient => coefficient.Name));
-        _isTooLarge = widest.Count > MostCoefficients;
-        MostCells = _contrasts.Limits.MostCells + (_isTooLarge ? 0 : widest.Count * widest.Count);
+        _isTooLarge = widest.Count > MaxCoefficients;
+        MaxCells = _contrasts.Limits.MaxCells + (_isTooLarge ? 0 : widest.Count * widest.Count);
     }
 
-    /// <inheritdoc cref="Disclosure.MostCells"/>
-    public long MostCells { get; }
+    /// <inheritdoc cref="AnalysisLimits.MaxCells"/>
+    public long MaxCells { get; }
 
     public JobResult AddTo(JobResult result, Coefficients values)
     {
         result = _contrasts.AddTo(result, values);
         if (_isTooLarge)
             return result.Explain("The result has no covariance matrix, because the formula can have more than "
-                + $"{MostCoefficients} coefficients.");
+                + $"{MaxCoefficients} coefficients.");
         return result with { Covariance = values.ListCovariances() };
     }
 }

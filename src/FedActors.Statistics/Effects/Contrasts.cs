@@ -24,7 +24,7 @@ public sealed record NamedContrast(
 /// <summary>Sums of coefficients. They need no further sum of the hospitals.</summary>
 internal sealed class Contrasts
 {
-    private const int Most = 50, CellsOfContrast = 5;
+    private const int Max = 50, CellsOfContrast = 5;
 
     private const string Form = "Add or subtract coefficients, each perhaps times a number: armB + 0.5 * armB:sexM. "
         + "Put an unusual name between backticks.";
@@ -36,15 +36,15 @@ internal sealed class Contrasts
     public Contrasts(ImmutableArray<NamedContrast> contrasts, IReadOnlyCollection<string> names)
     {
         var hasNames = contrasts.All(one => HospitalId.IsPlain(one.Name) && one.Name != "all");
-        if (contrasts.Length > Most || !hasNames || contrasts.DistinctBy(one => one.Name).Count() < contrasts.Length)
+        if (contrasts.Length > Max || !hasNames || contrasts.DistinctBy(one => one.Name).Count() < contrasts.Length)
             throw SettingFault.Refuse(
                 InputFaults.ValueOutOfRange, "contrasts", "The contrasts need other names, or are too many.",
-                $"Give up to {Most} of them a name of letters, digits, '-' and '_'. The name all is taken.");
+                $"Give up to {Max} of them a name of letters, digits, '-' and '_'. The name all is taken.");
         _all = [.. contrasts.Select(
-            one => (one.Name, Read(new Source(one.Sum, $"contrasts.{one.Name}", Form), names)))];
+            one => (one.Name, Read(new ExpressionSource(one.Sum, $"contrasts.{one.Name}", Form), names)))];
     }
 
-    public Disclosure Limits => new(0) { MostCells = CellsOfContrast * _all.Count };
+    public AnalysisLimits Limits => new(0) { MaxCells = CellsOfContrast * _all.Count };
 
     /// <param name="result">Its terms name the coefficients.</param>
     public JobResult AddTo(JobResult result, Coefficients coefficients)
@@ -66,13 +66,13 @@ internal sealed class Contrasts
         return result;
     }
 
-    private static List<Part> Read(Source source, IReadOnlyCollection<string> names)
+    private static List<Part> Read(ExpressionSource source, IReadOnlyCollection<string> names)
     {
         return [.. Expand(Parser.Read(source), factor: 1)];
 
         IEnumerable<Part> Expand(Syntax syntax, double factor)
         {
-            ReadingBudget.Check();
+            ParsingBudget.Check();
             var name = syntax.IsName ? syntax.Token.Text : $"{syntax}";
             if (names.Contains(name))
                 return [new Part(name, factor)];
@@ -85,7 +85,7 @@ internal sealed class Contrasts
                 ("*", [var left, var right]) when ReadNumber(right) is { } times => Expand(left, factor * times),
                 ("/", [var left, var right]) when ReadNumber(right) is { } divisor => Expand(left, factor / divisor),
                 _ => throw source.Refuse(syntax, $"'{name}' is no coefficient.",
-                    $"{Form} The coefficients are {ShortList.Quote([.. names])}."),
+                    $"{Form} The coefficients are {TruncatedList.Quote([.. names])}."),
             };
         }
     }

@@ -15,7 +15,7 @@ internal sealed class LikelihoodRatios
 {
     private readonly FormulaFit _main;
     private readonly List<FormulaTerm> _tested;
-    private readonly FitSeveral _fits;
+    private readonly ParallelFitStage _fits;
 
     /// <exception cref="FaultException">FA-4100: the formula has too many terms.</exception>
     public LikelihoodRatios(FormulaFit main)
@@ -24,15 +24,15 @@ internal sealed class LikelihoodRatios
         _main = main;
         _tested = [.. terms.Where(
             term => !terms.Any(other => other != term && !term.Variables.Except(other.Variables).Any()))];
-        FitSeveral.CheckSize(_tested.Count, main.Model.WidestMethod.Parameters, "test");
-        _fits = new FitSeveral(
-            main.Job, "lrt", main.MostSums, state => _tested.ConvertAll(term => Remove(state, term)))
+        ParallelFitStage.CheckSize(_tested.Count, main.Model.WidestMethod.Parameters, "test");
+        _fits = new ParallelFitStage(
+            main.Job, "lrt", main.MaxSums, state => _tested.ConvertAll(term => Remove(state, term)))
         {
             Widest = Enumerable.Repeat(main.Model.WidestMethod, _tested.Count),
         };
     }
 
-    public IEnumerable<IAnalysis> ListParts() => [_fits, new Publication(new Disclosure(0), Publish)];
+    public IEnumerable<IAnalysis> ListParts() => [_fits, new PublicationStage(new AnalysisLimits(0), Publish)];
 
     /// <summary>Compares a model with a part of it. Under separation, the likelihood has a limit, which serves.
     /// </summary>
@@ -44,22 +44,22 @@ internal sealed class LikelihoodRatios
     }
 
     // The fit leaves out a column of zeros.
-    private FitInput Remove(State state, FormulaTerm term)
+    private FitInput Remove(AnalysisState state, FormulaTerm term)
     {
         var input = _main.CreateInput(state);
         double[] scales =
             [.. _main.CreateDesign(state).Columns.Select(one => one.Term == term ? double.PositiveInfinity : 1)];
         return input with
         {
-            Read = async (patients, stop) =>
+            Read = async (patients, cancellationToken) =>
             {
-                var rows = await input.Read(patients, stop);
+                var rows = await input.Read(patients, cancellationToken);
                 return rows.Rescale(new double[scales.Length], scales, rows.Weights, rows.Offsets);
             },
         };
     }
 
-    private JobResult Publish(State state, JobResult result)
+    private JobResult Publish(AnalysisState state, JobResult result)
     {
         var whole = _main.Estimate(state);
         var later = result.Tests ?? [];

@@ -27,16 +27,16 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     // An estimate, its error, two ends, a p-value, a second error and the number needed to treat.
     private const int CellsOfEffect = 7;
 
-    public Disclosure Limits { get; } = new(MostRounds: 1)
+    public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
     {
         Sums = ["the model's predictions with every patient in each arm"],
-        MostCells = 4L * CellsOfEffect * treatment.Arms.Value.Levels.Length,
+        MaxCells = 4L * CellsOfEffect * treatment.Arms.Value.Levels.Length,
     };
 
-    public VectorLengths Longest =>
-        VectorLengths.OfReals(new Shape(treatment.Arms.Value.Levels.Length, main.Model.WidestMethod.Columns).Length);
+    public MaxVectorLengths MaxVectorLengths =>
+        MaxVectorLengths.OfReals(new Shape(treatment.Arms.Value.Levels.Length, main.Model.WidestMethod.Columns).Length);
 
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
         if (state.Sums > 0 || !CanPredict(state))
             return null;
@@ -44,14 +44,14 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         return new SumStep("effects", main.Job, question);
     }
 
-    public State Update(State state, OpenSum sum) =>
-        WideNumbers.Read(sum.Totals.AsSpan()) is { } totals ? state.With(new Predicted(totals)) : state;
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
+        MultiWordEncoding.Read(sum.Totals.AsSpan()) is { } totals ? state.With(new Predicted(totals)) : state;
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         var estimates = main.Estimate(state);
         var counts = main.Cohort.Read(state);
-        if (main.Model.Form is { PredictsRisks: true, Event: not null } && !hasWeights && !counts.HasSeveralRows)
+        if (main.Model.Spec is { PredictsRisks: true, Event: not null } && !hasWeights && !counts.HasSeveralRows)
             result = treatment.AddCounts(treatment.AddNames(result), counts);
         if (state.Find<Predicted>() is not { } predicted || !estimates.HasErrors)
             return result.ExpectEffects().Warn(AnalysisFaults.EstimateMissing,
@@ -90,7 +90,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     }
 
     // A hospital without events has the risk 0 in every arm.
-    private bool CanPredict(State state) => main.Fitting.Read(state).Search!.Status switch
+    private bool CanPredict(AnalysisState state) => main.Fitting.Read(state).Search!.Status switch
     {
         FitStatus.Converged => true,
         FitStatus.Separated => main.Model.SeparatesOnlyHospitals(main.CreateDesign(state), main.Estimate(state)),
@@ -98,7 +98,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     };
 
     private double FindNeeded(Effect effect) =>
-        main.Model.Form.PredictsRisks && effect.Name.StartsWith("difference", StringComparison.Ordinal)
+        main.Model.Spec.PredictsRisks && effect.Name.StartsWith("difference", StringComparison.Ordinal)
             ? 1 / effect.Value
             : double.NaN;
 
@@ -109,15 +109,16 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         if (!double.IsFinite(effect.Value) || !estimates.IsEstimable(Array.ConvertAll(slopes, slope => slope / size)))
             return JobResult.Term.Hide(effect.Name);
         var term = Significance.Describe(
-            effect.Name, effect.Value, Math.Sqrt(sums.MeasureVariance(effect.Slopes, estimates)), estimates.Freedom);
+            effect.Name, effect.Value, Math.Sqrt(sums.MeasureVariance(effect.Slopes, estimates)),
+            estimates.DegreesOfFreedom);
         if (!effect.Name.StartsWith("mean", StringComparison.Ordinal))
             return term;
-        return main.Model.Form.PredictsRisks
+        return main.Model.Spec.PredictsRisks
             ? term with { Low = Math.Max(0, term.Low!.Value), High = Math.Min(1, term.High!.Value), P = null }
             : term with { P = null };
     }
 
-    private IEnumerable<Effect> ListEffects(State state, Totals sums)
+    private IEnumerable<Effect> ListEffects(AnalysisState state, Totals sums)
     {
         var names = Array.ConvertAll(
             treatment.ListArms(main.Cohort.Read(state)), arm => treatment.Arms.Value.Levels[arm]);
@@ -136,10 +137,10 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             [.. arms.Select(k => (k == arm ? own : 0) + (k == 0 ? first : 0))];
     }
 
-    private Shape Measure(State state) =>
+    private Shape Measure(AnalysisState state) =>
         new(treatment.ListArms(main.Cohort.Read(state)).Length, main.CreateDesign(state).Columns.Length);
 
-    private double[] Sum(State state, JobPatients patients)
+    private double[] Sum(AnalysisState state, JobPatients patients)
     {
         var fit = main.Fitting.Read(state);
         var design = main.CreateDesign(state);
@@ -150,11 +151,13 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var weights = main.Weigh(state, records);
         var observed = main.Model.Tabulate(design, records, weights);
         var shape = Measure(state);
-        var sum = new OwnSum(shape, likelihood, point, method.Prepare(observed, fit, point));
+        var sum = new LocalSum(shape, likelihood, point, method.Prepare(observed, fit, point));
         // The true rows have passed the tripwire. The outcomes do not belong to the rows of another arm.
         var scaling = method with { IsJudged = false, Likelihood = likelihood with { Intercept = InterceptKind.None } };
         var hasOwnIntercept = likelihood.Intercept == InterceptKind.EachHospital;
-        var own = hasOwnIntercept ? OwnIntercept.Find(likelihood, scaling.Prepare(observed, fit, point), point) : null;
+        var own = hasOwnIntercept
+            ? HospitalIntercept.Find(likelihood, scaling.Prepare(observed, fit, point), point)
+            : null;
         if (hasOwnIntercept && own is null)
             return sum.PredictOutcomes(observed);
         foreach (var (k, arm) in treatment.ListArms(main.Cohort.Read(state)).Index())
@@ -184,21 +187,21 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
 
         public int InterceptsAt => Arms + 1 + Arms * Columns;
 
-        public int ProductsAt => InterceptsAt + PackedUpper.Length(Arms);
+        public int ProductsAt => InterceptsAt + PackedSymmetricMatrix.Length(Arms);
 
-        public int Length => ProductsAt + PackedUpper.Length(Part);
+        public int Length => ProductsAt + PackedSymmetricMatrix.Length(Part);
     }
 
     /// <summary>Builds one hospital's numbers.</summary>
     /// <param name="rows">The true rows, as the fit has them.</param>
-    private sealed class OwnSum(Shape shape, GlmLikelihood likelihood, double[] point, PatientTable rows)
+    private sealed class LocalSum(Shape shape, GlmLikelihood likelihood, double[] point, PatientTable rows)
     {
         private readonly double[][] _parts = [.. likelihood.ListScores(rows, point).Select(
             double[] (score) => [.. new double[shape.Arms + 1], .. score, .. new double[shape.Arms]])];
 
         private readonly double[] _slopes = new double[shape.Arms * shape.Columns];
         private readonly double[] _byIntercept = new double[shape.Arms];
-        private readonly double[] _ofIntercept = new double[PackedUpper.Length(shape.Arms)];
+        private readonly double[] _ofIntercept = new double[PackedSymmetricMatrix.Length(shape.Arms)];
 
         private Distribution Distribution => field ??= likelihood.FindDistribution(point);
 
@@ -275,12 +278,13 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         /// <summary>The sandwich error that also counts the sampling of the inputs.</summary>
         public double MeasureUnconditional(double[] byMeans, Estimates estimates)
         {
-            double[] ofInputs = [.. byMeans.Select(slope => slope / Weight), -EightLanes.Dot(byMeans, Means) / Weight];
+            double[] ofInputs =
+                [.. byMeans.Select(slope => slope / Weight), -DeterministicSum.Dot(byMeans, Means) / Weight];
             return Math.Sqrt(AddUpInfluence(ofInputs, byMeans, estimates));
         }
 
         private static double Square(double[] matrix, double[] vector) =>
-            EightLanes.Dot(vector, OuterProducts.Multiply(matrix, vector));
+            DeterministicSum.Dot(vector, OuterProducts.Multiply(matrix, vector));
 
         private double AddUpInfluence(double[] ofInputs, double[] byMeans, Estimates estimates) => Square(
             numbers[shape.ProductsAt..],

@@ -18,7 +18,7 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
 {
     private const string Key = Subgroup.Key;
 
-    private Variable Outcome => main.Form.EventOrOutcome;
+    private Variable Outcome => main.Spec.EventOrOutcome;
 
     /// <summary>Lets the first sum count what the rule needs.</summary>
     public void AddTo(Selection selection)
@@ -54,7 +54,7 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
         if (small.Count == 0)
             return null;
         var finding = $"An arm has fewer than {minimum} patients in these levels of '{subgroup.Name}': "
-            + $"{ShortList.Quote(small)}.";
+            + $"{TruncatedList.Quote(small)}.";
         if (small.Count == present.Count)
             return changes.Add(new LeftOutTerm(Key, [subgroup.Name]),
                 $"{finding} So '{subgroup.Name}' is left out of job.{Key}. {SmallCounts.Remedies}");
@@ -92,8 +92,8 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
         if (patients == 0)
             return $"No analysed patient has a value in '{subgroup.Name}'.";
         var holders = counts.CountHolders(subgroup.Asked.Value);
-        if (holders < Math.Min(RemainingHospitals.UsualMinimum, counts.HospitalsWithPatients))
-            return $"Fewer than {RemainingHospitals.UsualMinimum} hospitals have '{subgroup.Name}', so its sums would "
+        if (holders < Math.Min(RemainingHospitals.DefaultMinimum, counts.HospitalsWithPatients))
+            return $"Fewer than {RemainingHospitals.DefaultMinimum} hospitals have '{subgroup.Name}', so its sums would "
                 + "reveal their own figures.";
         if (patients < (double)patientsPerCoefficient * subgroup.Model.CreateDesign(counts).Columns.Length)
             return $"The model of '{subgroup.Name}' has fewer than {patientsPerCoefficient} patients for each "

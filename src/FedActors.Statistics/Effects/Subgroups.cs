@@ -16,7 +16,7 @@ namespace FedActors.Statistics.Effects;
 internal sealed class Subgroups
 {
     private const string Key = Subgroup.Key;
-    private const int Most = 20;
+    private const int Max = 20;
 
     // An effect with its error, ends and p-value, and the patients and events of both arms.
     private const int CellsOfLevel = 9;
@@ -33,14 +33,14 @@ internal sealed class Subgroups
             throw SettingFault.Forbid(Key, $"the formula has an interaction with '{treatment.Variable.Name}' already");
         if (!model.Formula.HasIntercept)
             throw SettingFault.Forbid(Key, "the formula has no intercept, so it does not compare the arms");
-        if (texts.Length > Most)
-            throw SettingFault.Forbid(Key, $"a job has at most {Most} of them");
+        if (texts.Length > Max)
+            throw SettingFault.Forbid(Key, $"a job has at most {Max} of them");
         _model = model;
         _treatment = treatment;
         _all = [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(one => one.Name)];
         _all.RemoveAll(one => model.Formula.Changes.LeavesOut(Key, one.Name));
         var parameters = _all.Select(one => one.Model.WidestMethod.Parameters).DefaultIfEmpty().Max();
-        FitSeveral.CheckSize(_all.Count, parameters, Key);
+        ParallelFitStage.CheckSize(_all.Count, parameters, Key);
     }
 
     /// <summary>Adds the values, and counts the patients and events of each level and arm.</summary>
@@ -54,7 +54,7 @@ internal sealed class Subgroups
             Variable[][] tables =
             [
                 [subgroup.Variable], [subgroup.Variable, arms],
-                [asked, arms], [asked, arms, _model.Form.EventOrOutcome],
+                [asked, arms], [asked, arms, _model.Spec.EventOrOutcome],
             ];
             foreach (var table in tables)
                 selection.Count(new Grouping(Key, table) { Role = GroupRole.Counted });
@@ -76,14 +76,14 @@ internal sealed class Subgroups
     {
         var models = _all.Select(one => one.Model).Concat(testsLikelihood ? _all.Select(RemoveInteraction) : [])
             .ToList();
-        var fits = new FitSeveral(main.Job, Key, main.MostSums,
+        var fits = new ParallelFitStage(main.Job, Key, main.MaxSums,
             state => [.. models.Select((model, k) => main.CreateInput(state, model, _all[k % _all.Count].Rows))])
         {
             Widest = models.Select(model => model.WidestMethod),
         };
         var cells = CellsOfLevel * (1 + _all.Sum(one => one.Asked.Value.Levels.Length));
         yield return fits;
-        yield return new Publication(new Disclosure(0) { MostCells = cells },
+        yield return new PublicationStage(new AnalysisLimits(0) { MaxCells = cells },
             (state, result) => Publish(main, state, fits.Estimate(state), result));
     }
 
@@ -91,7 +91,7 @@ internal sealed class Subgroups
         subgroup.Model.WithTerms(
             subgroup.Model.Formula.Terms.SkipLast(1).Append(new FormulaTerm([_treatment.Variable])));
 
-    private JobResult Publish(FormulaFit main, State state, List<Estimates> fits, JobResult result)
+    private JobResult Publish(FormulaFit main, AnalysisState state, List<Estimates> fits, JobResult result)
     {
         var counts = main.Cohort.Read(state);
         var small = result.SmallCounts;
@@ -115,10 +115,10 @@ internal sealed class Subgroups
             {
                 var name = $"{variable.Name}: {value}";
                 var effect = JobResult.Term.Hide(name);
-                if (places.TryGetValue(value, out var place))
+                if (places.TryGetValue(value, out var index))
                 {
-                    own.Add(place);
-                    effect = Estimate(fits[k], place, name);
+                    own.Add(index);
+                    effect = Estimate(fits[k], index, name);
                 }
                 rows.Add(CountArms(counts, small, name, variable, level));
                 result = result.AddEffect(effect).AddLabel(name, labels.NameSubgroup(variable.Value, level));
@@ -134,7 +134,7 @@ internal sealed class Subgroups
                 result = result.Warn(AnalysisFaults.InputsChanged,
                     $"Some patients have no value in '{variable.Name}'. Its rows and its test leave them out.",
                     variable.Name);
-            if (own.Exists(place => !fits[k].Exists(place)))
+            if (own.Exists(position => !fits[k].Exists(position)))
                 result = result.Warn(AnalysisFaults.EstimateMissing,
                     $"A level of '{variable.Name}' has no estimate. One "
                     + "of its arms has no patients or no events, or only events. Join that level with another.",
@@ -173,19 +173,19 @@ internal sealed class Subgroups
 
         NamedValue CountEvents(int arm)
         {
-            if (_model.Form.Event is null)
+            if (_model.Spec.Event is null)
                 return new($"events:{names[arm]}", double.NaN);
-            var byOutcome = counts.Read([.. table, _model.Form.EventOrOutcome]).Chunk(2).ElementAt(first + arm);
+            var byOutcome = counts.Read([.. table, _model.Spec.EventOrOutcome]).Chunk(2).ElementAt(first + arm);
             return new($"events:{names[arm]}", small.Round(byOutcome[ColumnSizes.Yes]));
         }
     }
 
-    private static ResultTest TestEquality(string name, Estimates fit, int[] places)
+    private static ResultTest TestEquality(string name, Estimates fit, int[] indices)
     {
-        if (!fit.HasErrors || !Array.TrueForAll(places, fit.Exists))
-            return new ResultTest(name, double.NaN, places.Length - 1, double.NaN);
-        var (first, others) = (places[0], places[1..]);
-        return Significance.TestAllZero(name, Array.ConvertAll(others, place => fit.Read(place) - fit.Read(first)),
+        if (!fit.HasErrors || !Array.TrueForAll(indices, fit.Exists))
+            return new ResultTest(name, double.NaN, indices.Length - 1, double.NaN);
+        var (first, others) = (indices[0], indices[1..]);
+        return Significance.TestAllZero(name, Array.ConvertAll(others, index => fit.Read(index) - fit.Read(first)),
             (i, j) => fit.ReadCovariance(others[i], others[j]) - fit.ReadCovariance(others[i], first)
                 - fit.ReadCovariance(first, others[j]) + fit.ReadCovariance(first, first));
     }

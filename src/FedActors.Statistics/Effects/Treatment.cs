@@ -23,7 +23,7 @@ internal sealed class Treatment
         var formula = model.Formula;
         Variable = formula.Variables.FirstOrDefault(one => IsNamed(one, name) && one.Spline is null)
             ?? throw SettingFault.Refuse(
-                InputFaults.UnknownName, Key, PeerText.Safe($"'{name}' is no term of the formula."),
+                InputFaults.UnknownName, Key, UntrustedText.Safe($"'{name}' is no term of the formula."),
                 $"Write one of: {string.Join(", ", formula.Variables.Select(one => one.Name))}.");
         var others = formula.Inputs.Where(input => !ReferenceEquals(input, Variable.Value));
         if (others.FirstOrDefault(input => input.Columns.Intersect(Variable.Value.Columns).Any()) is { } other)
@@ -51,14 +51,14 @@ internal sealed class Treatment
         selection.Refuse(Arms.Value.Test(level => level == Expression.NoLevel), Key,
             $"'{Arms.Name}' has values between the multiples of its step.", "Declare it as a category.");
         selection.Count(new Grouping(Key, Arms) { Role = GroupRole.Counted });
-        selection.Count(new Grouping(Key, Arms, _model.Form.EventOrOutcome) { Role = GroupRole.Counted });
+        selection.Count(new Grouping(Key, Arms, _model.Spec.EventOrOutcome) { Role = GroupRole.Counted });
     }
 
     /// <summary>Adds each arm's events with their exact interval, and Fisher's test of two arms. The outcome is an
     /// event, and each patient has one row.</summary>
     public JobResult AddCounts(JobResult result, CohortCounts counts)
     {
-        var table = counts.Read(Arms, _model.Form.EventOrOutcome).Chunk(2).ToList();
+        var table = counts.Read(Arms, _model.Spec.EventOrOutcome).Chunk(2).ToList();
         var small = result.SmallCounts;
         var arms = ListArms(counts);
         result = result.Add(ArmRow.Table.Write(arms.Select(Count)));

@@ -22,7 +22,7 @@ public sealed record BaselineHazard(
     double Centre)
 {
     /// <summary>The most times that a job can state.</summary>
-    public const int MostTimes = 10;
+    public const int MaxTimes = 10;
 
     /// <summary>Reads the key <c>baseline</c> of a model; null for none.</summary>
     /// <exception cref="JsonException">It is damaged.</exception>
@@ -36,11 +36,11 @@ public sealed record BaselineHazard(
     /// <exception cref="FaultException">They are too many, do not rise, or do not fit the time's step.</exception>
     public static void CheckTimes(ImmutableArray<double> times, Expression time, DataDictionary dictionary)
     {
-        if (times.Length > MostTimes)
+        if (times.Length > MaxTimes)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, "times",
-                $"A Cox model predicts risks at up to {MostTimes} times.", "List fewer times.");
+                $"A Cox model predicts risks at up to {MaxTimes} times.", "List fewer times.");
         if (!times.IsEmpty)
-            _ = new TimeGrid(times, time, new Binder(new Source(time.Name, "times", ""), dictionary));
+            _ = new TimeGrid(times, time, new Binder(new ExpressionSource(time.Name, "times", ""), dictionary));
     }
 
     /// <summary>Whether each time has one hazard, and the hazards never fall.</summary>

@@ -7,7 +7,7 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
     : RiskEvaluator(goal.Target.Classes.Length, bins: Math.Clamp(8 * Bins / goal.Target.Classes.Length, 128, Bins))
 {
     // Nobody reads a larger table of confusions.
-    private const int MostTabulated = 30;
+    private const int MaxTabulated = 30;
 
     private readonly int _classes = goal.Target.Classes.Length;
 
@@ -18,44 +18,44 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
     {
     }
 
-    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks)
     {
-        var accuracy = ReadAccuracy(tally);
+        var accuracy = ReadAccuracy(vector);
         var sizes = ranks.Where(rank => double.IsFinite(rank.Auroc)).Select(rank => rank.Positives);
-        return ReadSeveral(tally, ranks, sizes.DefaultIfEmpty().Min() * accuracy.Patients / accuracy.Denominator);
+        return ReadSeveral(vector, ranks, sizes.DefaultIfEmpty().Min() * accuracy.Patients / accuracy.Denominator);
     }
 
     public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
         new NoisyClassEvaluation(outcome, goal.Target.Classes);
 
-    internal override Tally CreateTally() =>
-        Tally.Create(_classes <= MostTabulated ? _classes * _classes : 0, MetricRatios * RatioSums.Length);
+    internal override SumVector CreateTally() =>
+        SumVector.Create(_classes <= MaxTabulated ? _classes * _classes : 0, MetricRatios * RatioSums.Length);
 
-    internal override void Measure(Predictions rows, double[] histogram, Tally tally)
+    internal override void Measure(Predictions rows, double[] histogram, SumVector vector)
     {
-        MeasureMetrics(rows, Rank(rows, histogram), tally);
-        if (_classes > MostTabulated)
+        MeasureMetrics(rows, Rank(rows, histogram), vector);
+        if (_classes > MaxTabulated)
             return;
         // A patient counts once in each cell.
         var cells = Enumerable.Range(0, rows.Truth.Rows).Select(row => (
             Patient: rows.PatientsOf(row + 1),
             At: (int)rows.Truth.Labels[row] * _classes + rows.FindMostProbable(row)));
         foreach (var cell in cells.Distinct())
-            tally.Counts[cell.At]++;
+            vector.Counts[cell.At]++;
     }
 
-    internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
+    internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
     {
         var ranks = ReadRanks(histogram);
         if (!Array.Exists(ranks, rank => double.IsFinite(rank.Auroc)))
             return result;
 
-        var metrics = ReadMetrics(tally, ranks);
-        if (_classes > MostTabulated)
+        var metrics = ReadMetrics(vector, ranks);
+        if (_classes > MaxTabulated)
             return result.WithMetrics(metrics);
         var names = goal.Target.Classes;
         var small = result.SmallCounts;
-        var rows = names.Zip(tally.Counts.Chunk(_classes), (truth, counts) =>
+        var rows = names.Zip(vector.Counts.Chunk(_classes), (truth, counts) =>
             new ConfusionRow(truth, [.. names.Zip(counts, (name, count) => new NamedValue(name, small.Round(count)))]));
         return result.WithMetrics(metrics).Add(ConfusionRow.Table.Write(rows));
     }

@@ -24,7 +24,7 @@ public sealed class Concordance
     public Concordance(ReadOnlySpan<double> hazards, Outcomes truth, double[]? weights = null)
     {
         _weights = weights ?? [.. Enumerable.Repeat(1.0, hazards.Length)];
-        _ranks = Ranks.ListPlaces(hazards);
+        _ranks = Ranks.ListIndices(hazards);
         _atRisk = new RankCounts(hazards.Length);
         _events = new RankCounts(hazards.Length);
         Right = new double[hazards.Length];

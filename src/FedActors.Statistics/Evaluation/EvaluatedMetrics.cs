@@ -16,7 +16,7 @@ public record EvaluatedMetrics : Metrics
     }
 
     /// <summary>The concordant pairs within all hospitals, divided by their pairs. For classes or labels: the mean over
-    /// those that have a pair. Only the hospitals' test without noise has it.</summary>
+    /// those that have a pair. Only the hospitals' test without differential privacy has it.</summary>
     [JsonPropertyOrder(1)]
     public double? AurocWithinHospitals { get; init; }
 

@@ -7,7 +7,7 @@ namespace FedActors.Statistics.Evaluation;
 
 /// <summary>Applies a model to a hospital's patients.</summary>
 /// <returns>Null if the hospital cannot apply it. Without patients: no cases.</returns>
-public delegate ValueTask<Predictions?> Predictor(JobPatients patients, CancellationToken stop);
+public delegate ValueTask<Predictions?> Predictor(JobPatients patients, CancellationToken cancellationToken);
 
 /// <summary>For the sums that follow a test.</summary>
 internal static class Predictors
@@ -15,8 +15,9 @@ internal static class Predictors
     /// <summary>The predictions that this hospital has given before.</summary>
     /// <exception cref="InvalidOperationException">The hospital can no longer apply the model.</exception>
     public static async ValueTask<Predictions> RepeatAsync(
-        this Predictor predict, JobPatients patients, CancellationToken stop) =>
-        await predict(patients, stop) ?? throw new InvalidOperationException("The model gives no predictions now.");
+        this Predictor predict, JobPatients patients, CancellationToken cancellationToken) =>
+        await predict(patients, cancellationToken)
+            ?? throw new InvalidOperationException("The model gives no predictions now.");
 }
 
 /// <summary>A hospital applies a model, and answers one of the two sums of a <see cref="Evaluator"/>.</summary>
@@ -38,58 +39,58 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
 
     /// <summary>The lengths of both sums. Sums can decide whether a target is a number, or yes or no.</summary>
     /// <param name="decisions">As in <see cref="EvaluationGoal.Decisions"/>.</param>
-    public static VectorLengths MeasureLongest(TargetPlan target, params ImmutableArray<double> decisions)
+    public static MaxVectorLengths MeasureMaxLengths(TargetPlan target, params ImmutableArray<double> decisions)
     {
         // The histogram of yes or no is longer than each sum for numbers.
         var isDecided = target.Kind is OutcomeKind.Class or OutcomeKind.Labels or OutcomeKind.Survival;
         var evaluated = isDecided ? target : new TargetPlan();
-        var longest = new BaselineHazard([.. new double[BaselineHazard.MostTimes]], CumulativeHazard: [], Centre: 0);
+        var longest = new BaselineHazard([.. new double[BaselineHazard.MaxTimes]], CumulativeHazard: [], Centre: 0);
         var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions, Baseline = longest });
-        var histogram = Tally.Create(evaluator.HistogramLength, 0);
+        var histogram = SumVector.Create(evaluator.HistogramLength, 0);
         var measures = evaluator.CreateTally().Length + CreateTallyByOutput(evaluator).Length;
-        return new VectorLengths(TallyAt + Math.Max(histogram.Length, measures));
+        return new MaxVectorLengths(TallyAt + Math.Max(histogram.Length, measures));
     }
 
-    public Tally CreateTally() =>
-        Histogram is null ? Tally.Create(Evaluator.HistogramLength, 0) : Evaluator.CreateTally();
+    public SumVector CreateTally() =>
+        Histogram is null ? SumVector.Create(Evaluator.HistogramLength, 0) : Evaluator.CreateTally();
 
     /// <summary>The totals of this sum, and of the one before it.</summary>
-    public EvaluationSums Read(OpenSum sum)
+    public EvaluationSums Read(DecryptedSum sum)
     {
-        var tally = CreateTally().Read(sum.Totals.AsSpan()[TallyAt..]);
+        var vector = CreateTally().Read(sum.Totals.AsSpan()[TallyAt..]);
         var sums = new EvaluationSums(
-            sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], tally.Counts);
+            sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], vector.Counts);
         if (Histogram is null)
             return sums;
         return sums with
         {
             Histogram = Histogram,
-            Measures = tally,
+            Measures = vector,
             ByOutput = CreateTallyByOutput(Evaluator).Read(sum.Totals.AsSpan()[ByOutputAt..]),
             Contradictions = sum.Totals[ContradictionsAt],
             CheckedContradictions = sum.Totals[CheckedAt],
         };
     }
 
-    public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+    public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
     {
-        if (await Predict(patients, stop) is not { } rows)
+        if (await Predict(patients, cancellationToken) is not { } rows)
         {
             answer.Span[FailuresAt] = 1;
             return;
         }
         if (rows.Truth.Rows == 0)
             return;
-        var tally = CreateTally();
+        var vector = CreateTally();
         if (Histogram is null)
-            Evaluator.CountScores(rows, tally.Counts);
+            Evaluator.CountScores(rows, vector.Counts);
         else
-            Evaluator.Measure(rows, Histogram, tally);
+            Evaluator.Measure(rows, Histogram, vector);
         answer.Span[PatientsAt] = rows.PatientsOf(rows.Truth.Rows);
         answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
-        if (Histogram is not null && ScoreCheck.Run(rows, patients, Outcome) is { } finding)
+        if (Histogram is not null && InvertedScoreCheck.Run(rows, patients, Outcome) is { } finding)
             answer.Span[patients.IsChecked(finding) ? CheckedAt : ContradictionsAt] = 1;
-        tally.Write(answer.Span[TallyAt..]);
+        vector.Write(answer.Span[TallyAt..]);
         if (Histogram is not null)
             MeasureOutputs(rows, Histogram).Write(answer.Span[ByOutputAt..]);
     }
@@ -98,31 +99,31 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     internal WithinHospitals ReadPairs(EvaluationSums sums) =>
         new(sums.ByOutput!, OutputSums.Ratios * Evaluator.RankedOutputs, Evaluator.RankedOutputs);
 
-    private static Tally CreateTallyByOutput(Evaluator evaluator) =>
-        Tally.Create(0, RatioSums.Length * (OutputSums.Ratios + WithinHospitals.Ratios) * evaluator.RankedOutputs);
+    private static SumVector CreateTallyByOutput(Evaluator evaluator) =>
+        SumVector.Create(0, RatioSums.Length * (OutputSums.Ratios + WithinHospitals.Ratios) * evaluator.RankedOutputs);
 
-    private Tally MeasureOutputs(Predictions rows, double[] histogram)
+    private SumVector MeasureOutputs(Predictions rows, double[] histogram)
     {
-        var tally = CreateTallyByOutput(Evaluator);
+        var vector = CreateTallyByOutput(Evaluator);
         var outputs = Evaluator.RankedOutputs;
-        OutputSums.Measure(rows, Evaluator.Rank(rows, histogram), Threshold, tally, first: 0);
-        WithinHospitals.Measure(rows, outputs, tally, first: OutputSums.Ratios * outputs);
-        return tally;
+        OutputSums.Measure(rows, Evaluator.Rank(rows, histogram), Threshold, vector, first: 0);
+        WithinHospitals.Measure(rows, outputs, vector, first: OutputSums.Ratios * outputs);
+        return vector;
     }
 }
 
-/// <summary>The finding of a <see cref="Evaluator"/>.</summary>
+/// <summary>The state part that is written by a <see cref="Evaluator"/>.</summary>
 /// <param name="Failures">The hospitals that could not apply the model.</param>
 /// <param name="OtherOutcomes">The hospitals whose script sent other outcomes than the target's.</param>
 [StatePart("evaluation-sums")]
 public sealed record EvaluationSums(double Patients, double Failures, double OtherOutcomes, double[] Histogram)
 {
     /// <summary>Null before the second sum.</summary>
-    public Tally? Measures { get; init; }
+    public SumVector? Measures { get; init; }
 
     /// <summary>The sums of each class or label, then its pairs within hospitals. Null before the second sum.
     /// </summary>
-    public Tally? ByOutput { get; init; }
+    public SumVector? ByOutput { get; init; }
 
     /// <summary>The hospitals whose outcomes contradict the model.</summary>
     public double Contradictions { get; init; }

@@ -20,7 +20,7 @@ namespace FedActors.Statistics.Evaluation;
 /// <summary>Computes the metrics of predictions, for one kind of outcome.</summary>
 public abstract class Evaluator
 {
-    private protected const int Bins = 1024, MostGroups = 10;
+    private protected const int Bins = 1024, MaxGroups = 10;
 
     private const int RowsInGroup = 20;
 
@@ -30,7 +30,7 @@ public abstract class Evaluator
     /// <summary>The outputs whose scores are ranked for an AUROC.</summary>
     internal virtual int RankedOutputs => 0;
 
-    /// <summary>The ratios of <see cref="MeasureMetrics"/>. They are the first ones of each tally.</summary>
+    /// <summary>The ratios of <see cref="MeasureMetrics"/>. They are the first ones of each sum vector.</summary>
     internal abstract int MetricRatios { get; }
 
     /// <exception cref="ArgumentException">The target has no predictions.</exception>
@@ -62,9 +62,9 @@ public abstract class Evaluator
         var evaluator = Create(EvaluationGoal.Describe(rows.Truth) with { Threshold = threshold });
         evaluator.CheckAnswers(rows);
         var ranking = Ranking.RankExactly(rows, evaluator.RankedOutputs);
-        var tally = Tally.Create(0, RatioSums.Length * evaluator.MetricRatios);
-        evaluator.MeasureMetrics(rows, ranking, tally);
-        return evaluator.AddCounts(evaluator.ReadMetrics(tally, ranking.Ranks), tally);
+        var vector = SumVector.Create(0, RatioSums.Length * evaluator.MetricRatios);
+        evaluator.MeasureMetrics(rows, ranking, vector);
+        return evaluator.AddCounts(evaluator.ReadMetrics(vector, ranking.Ranks), vector);
     }
 
     /// <summary>Both sums of a job's end, for rows that lie in one place. A simulation does so for patients of no
@@ -74,30 +74,30 @@ public abstract class Evaluator
     {
         var histogram = new double[HistogramLength];
         CountScores(rows, histogram);
-        var tally = CreateTally();
-        Measure(rows, histogram, tally);
-        return Publish(histogram, tally, result);
+        var vector = CreateTally();
+        Measure(rows, histogram, vector);
+        return Publish(histogram, vector, result);
     }
 
     /// <summary>The shape of the one sum of a test between two rounds of training.</summary>
-    public Tally CreateInterimTally() => Tally.Create(HistogramLength, RatioSums.Length * MetricRatios);
+    public SumVector CreateInterimTally() => SumVector.Create(HistogramLength, RatioSums.Length * MetricRatios);
 
     /// <summary>A hospital's part of that sum.</summary>
     /// <inheritdoc cref="Estimate" path="/exception"/>
-    public Tally MeasureInterim(Predictions rows)
+    public SumVector MeasureInterim(Predictions rows)
     {
         RequireFinite(rows);
-        var tally = CreateInterimTally();
-        CountScores(rows, tally.Counts);
-        MeasureMetrics(rows, Rank(rows, tally.Counts), tally);
-        return tally;
+        var vector = CreateInterimTally();
+        CountScores(rows, vector.Counts);
+        MeasureMetrics(rows, Rank(rows, vector.Counts), vector);
+        return vector;
     }
 
     /// <summary>The metrics from the totals of <see cref="MeasureInterim"/>.</summary>
     public Metrics ReadInterim(ReadOnlySpan<double> totals)
     {
-        var tally = CreateInterimTally().Read(totals);
-        return ReadRound(tally, ReadRanks(tally.Counts));
+        var vector = CreateInterimTally().Read(totals);
+        return ReadRound(vector, ReadRanks(vector.Counts));
     }
 
     internal static double Logit(double probability) => Math.Log(probability / (1 - probability));
@@ -108,10 +108,10 @@ public abstract class Evaluator
     }
 
     /// <summary>Adds the ratios that are the metrics.</summary>
-    internal abstract void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally);
+    internal abstract void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector);
 
     /// <param name="ranks">One for each of the <see cref="RankedOutputs"/>.</param>
-    internal abstract EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks);
+    internal abstract EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks);
 
     /// <summary>One for each of the <see cref="RankedOutputs"/>.</summary>
     /// <param name="histogram">The first sum of a job's end.</param>
@@ -126,22 +126,22 @@ public abstract class Evaluator
         Ranking.None.FindBin;
 
     /// <summary>The metrics with counts of cases. A published result has none.</summary>
-    internal virtual EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) => metrics;
+    internal virtual EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, SumVector vector) => metrics;
 
     /// <summary>The metrics of a round. They give the same bits on every platform.</summary>
-    internal virtual Metrics ReadRound(Tally tally, Ranks[] ranks) => ReadMetrics(tally, ranks).ToPlain();
+    internal virtual Metrics ReadRound(SumVector vector, Ranks[] ranks) => ReadMetrics(vector, ranks).ToPlain();
 
     /// <summary>A hospital's part of the first sum.</summary>
     internal abstract void CountScores(Predictions rows, double[] histogram);
 
-    internal abstract Tally CreateTally();
+    internal abstract SumVector CreateTally();
 
     /// <summary>A hospital's part of the second sum.</summary>
     /// <param name="histogram">The first sum.</param>
-    internal abstract void Measure(Predictions rows, double[] histogram, Tally tally);
+    internal abstract void Measure(Predictions rows, double[] histogram, SumVector vector);
 
     /// <summary>Adds metrics, tables and curves. Adds nothing if an outcome has no patient.</summary>
-    internal abstract JobResult Publish(double[] histogram, Tally tally, JobResult result);
+    internal abstract JobResult Publish(double[] histogram, SumVector vector, JobResult result);
 
     /// <summary>The one sum of an evaluation with differential privacy.</summary>
     /// <exception cref="NotSupportedException">No proof covers this outcome.</exception>
@@ -161,19 +161,20 @@ public abstract class Evaluator
     /// <summary>The group of each bin, for a calibration curve.</summary>
     /// <param name="counts">The rows of all hospitals in each bin.</param>
     private protected static int[] DivideForCalibration(double[] counts) =>
-        Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MostGroups));
+        Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MaxGroups));
 
     /// <summary>Adds two ratios for each group of scores: the mean prediction and the mean label.</summary>
     /// <param name="bins">The bin of each row.</param>
     /// <param name="groups">The group of each bin.</param>
-    private protected static void MeasureCalibration(Predictions rows, int[] bins, int[] groups, Tally tally, int first)
+    private protected static void MeasureCalibration(
+        Predictions rows, int[] bins, int[] groups, SumVector vector, int first)
     {
         var answers = rows.Answers.ToArray();
         var labels = rows.Truth.Labels.ToArray();
         foreach (var group in groups.Distinct())
         {
-            RatioSums.Add(tally, first + 2 * group, rows, row => Count(row) * answers[row], Count);
-            RatioSums.Add(tally, first + 2 * group + 1, rows, row => Count(row) * labels[row], Count);
+            RatioSums.Add(vector, first + 2 * group, rows, row => Count(row) * answers[row], Count);
+            RatioSums.Add(vector, first + 2 * group + 1, rows, row => Count(row) * labels[row], Count);
 
             double Count(int row) => groups[bins[row]] == group ? 1 : 0;
         }
@@ -181,12 +182,12 @@ public abstract class Evaluator
 
     /// <summary>The groups of <see cref="MeasureCalibration"/> that are neither empty nor small, from the lowest
     /// scores on.</summary>
-    private protected static List<ScoreGroup> ReadCalibration(Tally tally, int first, SmallCounts small) =>
+    private protected static List<ScoreGroup> ReadCalibration(SumVector vector, int first, SmallCounts small) =>
     [
-        .. from at in Enumerable.Range(0, MostGroups).Select(place => first + 2 * place)
-           let observed = RatioSums.Read(tally, at + 1)
+        .. from at in Enumerable.Range(0, MaxGroups).Select(index => first + 2 * index)
+           let observed = RatioSums.Read(vector, at + 1)
            where observed.Patients > 0 && !small.IsSmall(observed.Patients)
-           select new ScoreGroup(RatioSums.Read(tally, at).Value, observed),
+           select new ScoreGroup(RatioSums.Read(vector, at).Value, observed),
     ];
 
     private static void RequireFinite(Predictions rows)

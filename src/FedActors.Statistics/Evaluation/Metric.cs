@@ -21,7 +21,7 @@ public sealed record Metric(
     bool IsHigherBetter)
 {
     /// <summary>The most metrics that a job can declare.</summary>
-    public const int MostDeclared = 64;
+    public const int MaxDeclared = 64;
 
     /// <summary>The limit for both ends of a declared range.</summary>
     public const double Widest = 1e12;

@@ -80,19 +80,19 @@ public sealed record MetricSums(Metric Metric, long Tested)
 
     /// <summary>The mean and its interval. Null if too few patients have a value, or if the sums contradict each
     /// other. The mean has the same bits on every platform.</summary>
-    /// <param name="fewest">The least number of patients, at least 1.</param>
-    public OwnMetric? Estimate(int fewest)
+    /// <param name="min">The least number of patients, at least 1.</param>
+    public CustomMetric? Estimate(int min)
     {
-        if (Patients < fewest || Patients > Tested || Sum < 0 || Sum > (Int128)Steps * Patients)
+        if (Patients < min || Patients > Tested || Sum < 0 || Sum > (Int128)Steps * Patients)
             return null;
         var width = Metric.Maximum - Metric.Minimum;
         var mean = Metric.Minimum + width * ((double)Sum / ((double)Steps * Patients));
         var spread = Patients * Squares - Sum * Sum;
         if (Patients < 2 || spread < 0)
-            return new OwnMetric(Metric, mean, double.NaN, double.NaN, Patients);
+            return new CustomMetric(Metric, mean, double.NaN, double.NaN, Patients);
         var error = Step * Math.Sqrt((double)spread / (Patients - 1)) / Patients;
         var reach = StudentT.InvCDF(0, 1, Patients - 1, 0.975) * error;
-        return new OwnMetric(
+        return new CustomMetric(
             Metric, mean, Math.Max(Metric.Minimum, mean - reach), Math.Min(Metric.Maximum, mean + reach), Patients);
     }
 
@@ -114,7 +114,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
 
     // The highest digit comes first.
     private static IEnumerable<double> Split(Int128 number) =>
-        Enumerable.Range(0, Digits).Reverse().Select(place => (double)(number >> DigitBits * place & uint.MaxValue));
+        Enumerable.Range(0, Digits).Reverse().Select(index => (double)(number >> DigitBits * index & uint.MaxValue));
 
     private static Int128 Join(double[] digits) =>
         digits.Aggregate(Int128.Zero, (number, digit) => (number << DigitBits) + (long)digit);

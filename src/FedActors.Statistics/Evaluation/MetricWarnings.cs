@@ -3,7 +3,7 @@ using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Evaluation;
 
-/// <summary>Warns of metrics that show a fault of the model, with or without noise.</summary>
+/// <summary>Warns of metrics that show a fault of the model, with or without differential privacy.</summary>
 public static class MetricWarnings
 {
     public static JobResult WarnOfReversedRanks(JobResult result)
@@ -26,10 +26,10 @@ public static class MetricWarnings
     {
         if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
             return result;
-        var chance = Math.Sqrt(predicted * (1 - predicted) / patients);
-        var tolerated = Math.Max(4 * chance, observed / 10);
+        var probability = Math.Sqrt(predicted * (1 - predicted) / patients);
+        var tolerated = Math.Max(4 * probability, observed / 10);
         if (noise > 0)
-            tolerated = Math.Max(tolerated, observed / 10 + 2.5 * Math.Sqrt(chance * chance + noise * noise));
+            tolerated = Math.Max(tolerated, observed / 10 + 2.5 * Math.Sqrt(probability * probability + noise * noise));
         if (Math.Abs(predicted - observed) <= tolerated)
             return result;
         var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";

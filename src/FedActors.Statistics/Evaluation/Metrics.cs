@@ -67,7 +67,7 @@ public record Metrics
     /// <summary>The metrics that the job declares, as far as they have a value. One of them hides a metric above that
     /// has its name.</summary>
     [JsonPropertyOrder(5)]
-    public ImmutableArray<OwnMetric> Own { get; init; } = [];
+    public ImmutableArray<CustomMetric> Own { get; init; } = [];
 
     /// <summary>What the model predicts. Follows from the values that it has.</summary>
     [JsonIgnore]
@@ -85,7 +85,7 @@ public record Metrics
     [JsonIgnore]
     public double? Main => Own is [var first, ..] ? first.Mean : MacroAuroc ?? Rmse ?? CIndex ?? Auroc ?? Accuracy;
 
-    // With noise, a rare class can be too small for an AUROC.
+    // With differential privacy, a rare class can be too small for an AUROC.
     private bool HasOnlyAccuracy => this is { Accuracy: not null, Auroc: null, MacroAuroc: null, LogLoss: null };
 
     // A file has each declared metric under its name too, like the others. Only Own is read again.
@@ -157,14 +157,14 @@ public record Metrics
     }
 
     /// <summary>The declared metric of this name; null if there is none.</summary>
-    public OwnMetric? FindOwn(Metric metric) => Own.FirstOrDefault(own => own.Metric.Name == metric.Name);
+    public CustomMetric? FindOwn(Metric metric) => Own.FirstOrDefault(own => own.Metric.Name == metric.Name);
 
     /// <summary>The figures with the declared metrics that have enough patients; null if there is no metric at all.
     /// </summary>
     /// <param name="figures">From predictions; null if there are none.</param>
-    public static Metrics? AddOwn(Metrics? figures, ImmutableArray<MetricSums> own, int fewestPatients)
+    public static Metrics? AddOwn(Metrics? figures, ImmutableArray<MetricSums> own, int minPatients)
     {
-        ImmutableArray<OwnMetric> means = [.. own.Select(sums => sums.Estimate(fewestPatients)).OfType<OwnMetric>()];
+        ImmutableArray<CustomMetric> means = [.. own.Select(sums => sums.Estimate(minPatients)).OfType<CustomMetric>()];
         if (means.IsEmpty)
             return figures;
         return (figures ?? new Metrics { N = own.Max(sums => sums.Tested) }) with { Own = means };

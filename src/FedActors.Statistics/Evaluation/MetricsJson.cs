@@ -30,7 +30,7 @@ public static class MetricsJson
         foreach (var property in type.Properties.Where(property => !property.IsExtensionData))
         {
             var name = property.Name.Replace("Interval", "", StringComparison.Ordinal);
-            property.ShouldSerialize = (metrics, value) => value is not (null or ImmutableArray<OwnMetric> and [])
+            property.ShouldSerialize = (metrics, value) => value is not (null or ImmutableArray<CustomMetric> and [])
                 && !((Metrics)metrics).Own.Any(own => own.Metric.Name == name);
         }
     }

@@ -1,4 +1,4 @@
-//  A test with noise for classes
+//  A test with differential privacy for classes
 //      Counts patients by their class and by the most probable class. Chance is the accuracy of a model that names
 //      each class as often, but at random. Each class also has a histogram against the others, and the sum of its
 //      errors.
@@ -82,12 +82,13 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         if (!macro.IsClear)
             result = result.Explain("There is no macro AUROC, because a class has too few patients for the noise.");
 
-        var chance = table.Observed.Zip(table.Predicted, (one, other) => one * other).Sum();
+        var probability = table.Observed.Zip(table.Predicted, (one, other) => one * other).Sum();
         var errorOfGain = table.MeasureError((truth, answer) =>
-            CountHit(truth, answer) - table.Predicted[truth] - table.Observed[answer] - table.Accuracy + 2 * chance);
+            CountHit(truth, answer) - table.Predicted[truth] - table.Observed[answer] - table.Accuracy
+                + 2 * probability);
         var ranksWell = macro is { IsClear: true, Interval.Low: > 0.5 };
-        if (!ranksWell && !(Interval.Around(table.Accuracy - chance, errorOfGain).Low > 0))
-            result = WarnOfChance(result, $"its accuracy is {metrics.Accuracy:P0}, and guessing has {chance:P0}");
+        if (!ranksWell && !(Interval.Around(table.Accuracy - probability, errorOfGain).Low > 0))
+            result = WarnOfChance(result, $"its accuracy is {metrics.Accuracy:P0}, and guessing has {probability:P0}");
         result = WarnOfOneClass(
             result, (1 - table.Predicted.Max()) * table.Patients, table.Noise * Math.Sqrt(ErrorsAt - Classes));
         return WarnOfBias(result, totals, noise, table);

@@ -1,4 +1,4 @@
-//  A test with noise for a mask
+//  A test with differential privacy for a mask
 //      A patient adds her Dice d to one number, and 1 - d to another. Their totals add up to the number of patients.
 //  Interval: numbers from 0 to 1 with the mean m have a variance of at most m (1 - m). The delta method adds the noise.
 
@@ -41,12 +41,12 @@ internal sealed class NoisyDiceEvaluation(double heldOut) : NoisyEvaluation
         vector[1] += weight * (1 - prediction[0]);
     }
 
-    private static OwnMetric Estimate(double[] totals, double noise)
+    private static CustomMetric Estimate(double[] totals, double noise)
     {
         var patients = Math.Max(noise, totals.Sum());
         var mean = ToShare(totals[0] / patients);
         var ofNoise = noise * noise * (mean * mean + (1 - mean) * (1 - mean)) / (patients * patients);
         var interval = ToShares(Interval.Around(mean, Math.Sqrt(ofNoise + mean * (1 - mean) / patients)));
-        return new OwnMetric(Metric.Dice, mean, interval.Low, interval.High, Math.Round(patients));
+        return new CustomMetric(Metric.Dice, mean, interval.Low, interval.High, Math.Round(patients));
     }
 }

@@ -4,7 +4,7 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation;
 
-/// <summary>What earlier sums with noise, or the dictionary, say about the outcomes.</summary>
+/// <summary>What earlier noisy sums, or the dictionary, say about the outcomes.</summary>
 /// <param name="Patients">One count for each class. Yes or no has "no" first. A number has a single count.</param>
 /// <param name="Noise">The standard deviation that each total of the evaluation will have.</param>
 public sealed record NoisyOutcome(double[] Patients, double Noise)

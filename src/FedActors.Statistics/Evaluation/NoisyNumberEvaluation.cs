@@ -1,4 +1,4 @@
-//  A test with noise for a number
+//  A test with differential privacy for a number
 //      Adds the squared errors of the model, the distances of the outcomes from a centre, and their squares. All are
 //      cut at a cap, and count in units of this cap. Two more numbers count the patients below and beyond the cap.
 //      Chance is a model that predicts the mean.

@@ -1,4 +1,4 @@
-//  A test with noise for yes or no
+//  A test with differential privacy for yes or no
 //      One histogram of the risks. One more number adds their errors.
 
 using FedActors.Core.Results;

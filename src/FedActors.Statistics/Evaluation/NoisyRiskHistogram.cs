@@ -12,7 +12,7 @@ namespace FedActors.Statistics.Evaluation;
 /// <summary>The cells for one outcome: the patients without it in each range, and then those with it.</summary>
 internal sealed class NoisyRiskHistogram
 {
-    private const int MostDivisions = 8;
+    private const int MaxDivisions = 8;
 
     // Each division of a range needs so many times the noise of patients with the rarer outcome.
     private const double PatientsPerDivision = 30;
@@ -28,7 +28,7 @@ internal sealed class NoisyRiskHistogram
         var divisions = Math.Min(negatives, positives) / (PatientsPerDivision * plannedNoise);
         var odds = Math.Max(1, positives) / Math.Max(1, negatives);
         Threshold = threshold ?? odds / (1 + odds);
-        Edges = PlaceEdges(odds, (int)Math.Clamp(divisions, 1, MostDivisions));
+        Edges = PlaceEdges(odds, (int)Math.Clamp(divisions, 1, MaxDivisions));
     }
 
     public double Threshold { get; }

@@ -1,4 +1,4 @@
-//  A test with noise, for all patients and in each subgroup
+//  A test with differential privacy, for all patients and in each subgroup
 //      A row adds its contribution once to the test of all patients, and once to its own level of each variable. The
 //      squares of these weights add up to 1. All patients together get half of that.
 //  Levels:   each has the coarsest form of the test, because its patients are few and not counted beforehand.
@@ -9,7 +9,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation;
 
-/// <summary>The one question of a test with noise. It depends only on the job and on earlier noisy sums.</summary>
+/// <summary>The one question of a test with differential privacy. It depends only on the job and on earlier noisy
+/// sums.</summary>
 public sealed class NoisyTest
 {
     private const string MixedAuroc = "The AUROC also compares patients of different hospitals. So it can reward "
@@ -46,7 +47,7 @@ public sealed class NoisyTest
     public string NameOfPatients => _ofAll.NameOfPatients;
 
     /// <summary>The largest <see cref="Length"/>, whatever the earlier sums are.</summary>
-    public static long MeasureLongest(EvaluationGoal goal, TestSubgroups subgroups)
+    public static long MeasureMaxLengths(EvaluationGoal goal, TestSubgroups subgroups)
     {
         double[] many = [.. Enumerable.Repeat(1e12, NoisyOutcome.CountOutcomes(goal.Target))];
         var finest = new NoisyTest(goal, new NoisyOutcome(many, Noise: 1).Within(0, 1), subgroups);
@@ -75,9 +76,9 @@ public sealed class NoisyTest
         List<PerformanceRow> rows = [.. _ofAll.Summarise(all, ofAll, noise / _weightOfAll)];
         var levels = _subgroups.Variables.SelectMany(
             variable => variable.Levels, (variable, level) => all with { Subgroup = variable.Name, Level = level });
-        foreach (var (place, level) in levels.Index())
+        foreach (var (index, level) in levels.Index())
         {
-            var own = Divide(totals[Locate(place)..Locate(place + 1)], _weightOfLevel);
+            var own = Divide(totals[Locate(index)..Locate(index + 1)], _weightOfLevel);
             var found = _ofLevel.Summarise(level, own, noise / _weightOfLevel).ToList();
             // Most variables have no missing values.
             if (level.Level != SubgroupVariable.Missing || found[0].Patients > 0)

@@ -9,7 +9,7 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="Risk">The mean predicted probability.</param>
 internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Found, RatioSums Cleared, RatioSums Risk)
 {
-    /// <summary>The ratios of one output in a <see cref="Tally"/>.</summary>
+    /// <summary>The ratios of one output in a <see cref="SumVector"/>.</summary>
     public const int Ratios = 4;
 
     public Interval AurocInterval => Interval.OfPairs(
@@ -19,8 +19,8 @@ internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Fo
 
     /// <summary>Adds the ratios of each ranked output.</summary>
     /// <param name="threshold">For yes or no: the probability from which a case counts as positive.</param>
-    /// <param name="first">The place of the first ratio in the tally.</param>
-    public static void Measure(Predictions rows, Ranking ranking, double threshold, Tally tally, int first)
+    /// <param name="first">The place of the first ratio in the sum vector.</param>
+    public static void Measure(Predictions rows, Ranking ranking, double threshold, SumVector vector, int first)
     {
         if (ranking.Ranks.Length == 0)
             return;
@@ -29,19 +29,19 @@ internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Fo
         {
             var at = first + Ratios * k;
             RatioSums.AddMean(
-                tally, at, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
-            RatioSums.AddShare(tally, at + 1, rows, row => isSaid(row, k), row => rows.IsPositive(row, k));
-            RatioSums.AddShare(tally, at + 2, rows, row => !isSaid(row, k), row => !rows.IsPositive(row, k));
-            RatioSums.AddMean(tally, at + 3, rows, row => rows.GetAnswer(row, k));
+                vector, at, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
+            RatioSums.AddShare(vector, at + 1, rows, row => isSaid(row, k), row => rows.IsPositive(row, k));
+            RatioSums.AddShare(vector, at + 2, rows, row => !isSaid(row, k), row => !rows.IsPositive(row, k));
+            RatioSums.AddMean(vector, at + 3, rows, row => rows.GetAnswer(row, k));
         }
     }
 
     /// <summary>The totals of <see cref="Measure"/>, one for each of the ranks.</summary>
-    public static OutputSums[] Read(Ranks[] ranks, Tally tally, int first)
+    public static OutputSums[] Read(Ranks[] ranks, SumVector vector, int first)
     {
         return [.. ranks.Select((own, k) => new OutputSums(own, Find(k, 0), Find(k, 1), Find(k, 2), Find(k, 3)))];
 
-        RatioSums Find(int output, int ratio) => RatioSums.Read(tally, first + Ratios * output + ratio);
+        RatioSums Find(int output, int ratio) => RatioSums.Read(vector, first + Ratios * output + ratio);
     }
 
     // Says for a row and an output whether the model decides for that output.

@@ -5,7 +5,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation;
 
-/// <summary>Writes the table <c>performance</c> of a test without noise. Add the test of all patients first.</summary>
+/// <summary>Writes the table <c>performance</c> of a test without differential privacy. Add the test of all patients
+/// first.</summary>
 /// <param name="result">Rounds the counts.</param>
 internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
 {
@@ -22,9 +23,9 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     public void AddAll(EvaluationSums sums)
     {
         var evaluator = Evaluator.Create(goal);
-        var tally = sums.Measures!;
+        var vector = sums.Measures!;
         var ranks = evaluator.ReadRanks(sums.Histogram);
-        var metrics = evaluator.AddCounts(evaluator.ReadMetrics(tally, ranks), tally);
+        var metrics = evaluator.AddCounts(evaluator.ReadMetrics(vector, ranks), vector);
         var outputs = OutputSums.Read(ranks, sums.ByOutput!, first: 0);
         AddGroup(PerformanceRow.All, new TestedGroup("", sums.Patients, metrics, outputs));
     }
@@ -44,13 +45,13 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     /// <param name="sums">One for each declared metric.</param>
     public void AddOwn(string variable, string level, IReadOnlyList<MetricSums> sums)
     {
-        var place = _rows.FindIndex(row => row.Subgroup == variable && row.Level == level);
-        if (place < 0)
+        var index = _rows.FindIndex(row => row.Subgroup == variable && row.Level == level);
+        if (index < 0)
         {
-            place = _rows.Count;
+            index = _rows.Count;
             _rows.Add(new PerformanceRow(variable, level, Class: "", result.RoundTotal(sums[0].Tested)));
         }
-        _rows[place] = _rows[place] with { Own = [.. sums.SelectMany(WriteOwn)] };
+        _rows[index] = _rows[index] with { Own = [.. sums.SelectMany(WriteOwn)] };
     }
 
     public ResultTable Write()
@@ -63,7 +64,7 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     private NamedValue[] WriteOwn(MetricSums sums)
     {
         var name = sums.Metric.Name;
-        var own = sums.Estimate(Small.Minimum) ?? new OwnMetric(sums.Metric, double.NaN, double.NaN, double.NaN, 0);
+        var own = sums.Estimate(Small.Minimum) ?? new CustomMetric(sums.Metric, double.NaN, double.NaN, double.NaN, 0);
         return [new($"{name}.mean", own.Mean), new($"{name}.low", own.Low), new($"{name}.high", own.High)];
     }
 

@@ -10,7 +10,7 @@ public sealed record Predictions
 {
     /// <summary>The least probability of the truth in the log loss. So a wrong prediction costs at most 34.5 nats.
     /// </summary>
-    public const double SmallestProbability = 1e-15;
+    public const double MinProbability = 1e-15;
 
     /// <param name="answers">Case after case: the probability of label 1, that of each class or label, the expected
     /// number, or the log of the relative hazard.</param>
@@ -80,7 +80,7 @@ public sealed record Predictions
     }
 
     /// <summary>The log loss of a case whose true outcome got this probability, in nats.</summary>
-    public static double ComputeLoss(double probability) => -Math.Log(Math.Max(probability, SmallestProbability));
+    public static double ComputeLoss(double probability) => -Math.Log(Math.Max(probability, MinProbability));
 
     /// <summary>One of the <see cref="Outputs"/> of a case.</summary>
     public double GetAnswer(int row, int output) => Answers.Span[row * Outputs + output];
@@ -126,13 +126,13 @@ public sealed record Predictions
     {
         var answers = new double[cases.Length * Outputs];
         var patients = new int[cases.Length];
-        foreach (var (place, row) in cases.Index())
+        foreach (var (index, row) in cases.Index())
         {
-            Answers.Span.Slice(row * Outputs, Outputs).CopyTo(answers.AsSpan(place * Outputs));
-            if (place == 0)
+            Answers.Span.Slice(row * Outputs, Outputs).CopyTo(answers.AsSpan(index * Outputs));
+            if (index == 0)
                 continue;
-            var isSamePatient = PatientsOf(row + 1) == PatientsOf(cases[place - 1] + 1);
-            patients[place] = patients[place - 1] + (isSamePatient ? 0 : 1);
+            var isSamePatient = PatientsOf(row + 1) == PatientsOf(cases[index - 1] + 1);
+            patients[index] = patients[index - 1] + (isSamePatient ? 0 : 1);
         }
         return new Predictions(answers, Truth.Select(cases)) { Patients = patients };
     }

@@ -47,7 +47,7 @@ public sealed class Ranks
     /// <param name="bins">The bin of each row: the place of its score among all different scores.</param>
     public static Ranks RankExactly(ReadOnlySpan<double> scores, Func<int, bool> isPositive, out int[] bins)
     {
-        bins = ListPlaces(scores);
+        bins = ListIndices(scores);
         var places = bins.Length == 0 ? 0 : bins.Max() + 1;
         var histogram = new double[2 * places];
         for (var row = 0; row < bins.Length; row++)
@@ -61,15 +61,15 @@ public sealed class Ranks
         RankExactly(scores, row => labels[row] == 1, out _).Auroc;
 
     /// <summary>For each score: how many different scores are lower.</summary>
-    public static int[] ListPlaces(ReadOnlySpan<double> scores)
+    public static int[] ListIndices(ReadOnlySpan<double> scores)
     {
         var sorted = scores.ToArray();
         var rows = Enumerable.Range(0, sorted.Length).ToArray();
         Array.Sort(sorted, rows);
-        var places = new int[rows.Length];
+        var indices = new int[rows.Length];
         for (var i = 1; i < rows.Length; i++)
-            places[rows[i]] = places[rows[i - 1]] + (sorted[i].Equals(sorted[i - 1]) ? 0 : 1);
-        return places;
+            indices[rows[i]] = indices[rows[i - 1]] + (sorted[i].Equals(sorted[i - 1]) ? 0 : 1);
+        return indices;
     }
 
     /// <summary>For each bin: the share of all rows that lie below its middle.</summary>

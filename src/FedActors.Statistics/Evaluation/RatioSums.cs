@@ -13,7 +13,7 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="Patients">Those who add to the denominator.</param>
 internal sealed record RatioSums(double Value, double Error, double Denominator, double Patients)
 {
-    /// <summary>The reals of one ratio in a <see cref="Tally"/>.</summary>
+    /// <summary>The reals of one ratio in a <see cref="SumVector"/>.</summary>
     public const int Length = 6;
 
     /// <summary>The sum of A.</summary>
@@ -21,17 +21,18 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
 
     /// <summary>Adds the share of hits among the rows that count.</summary>
     public static void AddShare(
-        Tally tally, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> counts) =>
-        Add(tally, ratio, rows, row => counts(row) && isHit(row) ? 1 : 0, row => counts(row) ? 1 : 0);
+        SumVector vector, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> counts) =>
+        Add(vector, ratio, rows, row => counts(row) && isHit(row) ? 1 : 0, row => counts(row) ? 1 : 0);
 
     /// <summary>Adds the mean of a value over all rows.</summary>
-    public static void AddMean(Tally tally, int ratio, Predictions rows, Func<int, double> value) =>
-        Add(tally, ratio, rows, value, _ => 1);
+    public static void AddMean(SumVector vector, int ratio, Predictions rows, Func<int, double> value) =>
+        Add(vector, ratio, rows, value, _ => 1);
 
-    /// <param name="ratio">The number of the ratio in the tally, from 0.</param>
-    public static void Add(Tally tally, int ratio, Predictions rows, Func<int, double> above, Func<int, double> below)
+    /// <param name="ratio">The number of the ratio in the sum vector, from 0.</param>
+    public static void Add(
+        SumVector vector, int ratio, Predictions rows, Func<int, double> above, Func<int, double> below)
     {
-        var sums = tally.Reals.AsSpan(ratio * Length, Length);
+        var sums = vector.Reals.AsSpan(ratio * Length, Length);
         var patients = rows.Patients.Span;
         double a = 0, b = 0;
         for (var row = 0; row < rows.Truth.Rows; row++)
@@ -50,9 +51,9 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
         }
     }
 
-    public static RatioSums Read(Tally tally, int ratio)
+    public static RatioSums Read(SumVector vector, int ratio)
     {
-        var sums = tally.Reals.AsSpan(ratio * Length, Length);
+        var sums = vector.Reals.AsSpan(ratio * Length, Length);
         var value = sums[0] / sums[1];
         var squares = sums[2] - 2 * value * sums[3] + value * value * sums[4];
         return new RatioSums(value, Math.Sqrt(Math.Max(0, squares)) / sums[1], sums[1], sums[5]);

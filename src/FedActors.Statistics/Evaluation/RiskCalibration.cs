@@ -15,7 +15,7 @@ namespace FedActors.Statistics.Evaluation;
 
 /// <summary>The part of a <see cref="SurvivalEvaluator"/> that tests a model's risks.</summary>
 /// <param name="groups">The names of the groups of similar risks.</param>
-/// <param name="first">The place of its first ratio in the tally.</param>
+/// <param name="first">The place of its first ratio in the sum vector.</param>
 internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, int first)
 {
     private readonly string[] _groups = [RiskCalibrationRow.Everybody, .. groups];
@@ -25,7 +25,7 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
 
     /// <summary>Adds one hospital's patients, at the times that its follow-up reaches.</summary>
     /// <param name="groupOf">Gives the group of a row, from 0.</param>
-    public void Measure(Predictions rows, Func<int, int> groupOf, Tally tally)
+    public void Measure(Predictions rows, Func<int, int> groupOf, SumVector vector)
     {
         var truth = rows.Truth;
         if (truth.Entries.ToArray().Any(entry => entry > 0) || rows.PatientsOf(truth.Rows) < truth.Rows)
@@ -37,8 +37,8 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
                 continue;
             foreach (var group in Enumerable.Range(0, _groups.Length))
             {
-                RatioSums.Add(tally, Locate(k, group), rows, row => Count(row) * risks[row][k], Count);
-                RatioSums.Add(tally, Locate(k, group) + 1, rows, row => Count(row) * observed[row], Count);
+                RatioSums.Add(vector, Locate(k, group), rows, row => Count(row) * risks[row][k], Count);
+                RatioSums.Add(vector, Locate(k, group) + 1, rows, row => Count(row) * observed[row], Count);
 
                 double Count(int row) => group == 0 || group == 1 + groupOf(row) ? 1 : 0;
             }
@@ -47,15 +47,15 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
 
     /// <summary>Adds the table. A small group has no row.</summary>
     /// <param name="patients">All tested ones.</param>
-    public JobResult Publish(Tally tally, double patients, JobResult result)
+    public JobResult Publish(SumVector vector, double patients, JobResult result)
     {
-        var lacking = baseline.Times.Where((_, k) => RatioSums.Read(tally, Locate(k, 0)).Patients < patients)
+        var missing = baseline.Times.Where((_, k) => RatioSums.Read(vector, Locate(k, 0)).Patients < patients)
             .Select(time => NumberText.Of(time)).ToList();
-        if (lacking.Count > 0)
+        if (missing.Count > 0)
             result = result.Warn(AnalysisFaults.EstimateMissing, "The calibration leaves out some or all hospitals at "
-                + $"these times: {string.Join(", ", lacking)}. A hospital counts only if its follow-up reaches the "
+                + $"these times: {string.Join(", ", missing)}. A hospital counts only if its follow-up reaches the "
                 + "time, and if each of its patients has one row that begins at time 0.");
-        if (ListRows(tally, result.SmallCounts).ToList() is not [_, ..] rows)
+        if (ListRows(vector, result.SmallCounts).ToList() is not [_, ..] rows)
             return result;
         return result.Add(RiskCalibrationRow.Table.Write(rows)).Explain(
             "The observed risk is the mean of the hospitals' Kaplan-Meier estimates, weighted by their patients. In "
@@ -88,16 +88,16 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
         bool HasEvent(int row) => truth.Labels[row] == 1 && truth.Times[row] <= time;
     }
 
-    private IEnumerable<RiskCalibrationRow> ListRows(Tally tally, SmallCounts small)
+    private IEnumerable<RiskCalibrationRow> ListRows(SumVector vector, SmallCounts small)
     {
         foreach (var (k, time) in baseline.Times.Index())
         {
             foreach (var (group, name) in _groups.Index())
             {
-                var predicted = RatioSums.Read(tally, Locate(k, group));
+                var predicted = RatioSums.Read(vector, Locate(k, group));
                 if (predicted.Patients == 0 || small.IsSmall(predicted.Patients))
                     continue;
-                var observed = RatioSums.Read(tally, Locate(k, group) + 1);
+                var observed = RatioSums.Read(vector, Locate(k, group) + 1);
                 // A mean of pseudo-values can lie a little outside the range of a risk.
                 if (observed.Value is <= 0 or >= 1)
                     observed = observed with { Value = Math.Clamp(observed.Value, 0, 1), Error = 0 };

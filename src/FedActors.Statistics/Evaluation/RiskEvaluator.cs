@@ -25,11 +25,11 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
             throw new ArgumentException("A score is not a probability.", nameof(rows));
     }
 
-    internal override void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally)
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
-        RatioSums.AddMean(tally, Influence, rows, SumInfluences);
-        RatioSums.AddMean(tally, Accuracy, rows, row => rows.MeasureAccuracy(row, threshold));
-        RatioSums.AddMean(tally, Loss, rows, rows.MeasureLoss);
+        RatioSums.AddMean(vector, Influence, rows, SumInfluences);
+        RatioSums.AddMean(vector, Accuracy, rows, row => rows.MeasureAccuracy(row, threshold));
+        RatioSums.AddMean(vector, Loss, rows, rows.MeasureLoss);
 
         double SumInfluences(int row)
         {
@@ -40,10 +40,10 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
         }
     }
 
-    internal sealed override Metrics ReadRound(Tally tally, Ranks[] ranks)
+    internal sealed override Metrics ReadRound(SumVector vector, Ranks[] ranks)
     {
         var errors = ranks.Where(one => double.IsFinite(one.Auroc)).Select(one => one.LargestError);
-        return base.ReadRound(tally, ranks) with { AurocError = errors.DefaultIfEmpty(double.NaN).Average() };
+        return base.ReadRound(vector, ranks) with { AurocError = errors.DefaultIfEmpty(double.NaN).Average() };
     }
 
     internal sealed override void CountScores(Predictions rows, double[] histogram) =>
@@ -67,50 +67,50 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
     protected abstract double MeasureDistance(double probability);
 
     /// <summary>Adds two ratios: the sensitivity and the specificity of an output at a threshold.</summary>
-    protected static void MeasureDecision(Predictions rows, int output, double limit, Tally tally, int first)
+    protected static void MeasureDecision(Predictions rows, int output, double limit, SumVector vector, int first)
     {
-        RatioSums.AddShare(tally, first, rows, IsSaid, row => rows.IsPositive(row, output));
-        RatioSums.AddShare(tally, first + 1, rows, row => !IsSaid(row), row => !rows.IsPositive(row, output));
+        RatioSums.AddShare(vector, first, rows, IsSaid, row => rows.IsPositive(row, output));
+        RatioSums.AddShare(vector, first + 1, rows, row => !IsSaid(row), row => !rows.IsPositive(row, output));
 
         bool IsSaid(int row) => rows.GetAnswer(row, output) >= limit;
     }
 
     /// <summary>The number of patients with the rarer outcome of a decision.</summary>
-    protected static double CountSmallerGroup(Tally tally, int decision) =>
-        Math.Min(RatioSums.Read(tally, decision).Patients, RatioSums.Read(tally, decision + 1).Patients);
+    protected static double CountSmallerGroup(SumVector vector, int decision) =>
+        Math.Min(RatioSums.Read(vector, decision).Patients, RatioSums.Read(vector, decision + 1).Patients);
 
     /// <summary>The share of right answers. It also counts all rows and patients.</summary>
-    protected static RatioSums ReadAccuracy(Tally tally) => RatioSums.Read(tally, Accuracy);
+    protected static RatioSums ReadAccuracy(SumVector vector) => RatioSums.Read(vector, Accuracy);
 
     /// <summary>The standard error of the sum of the outputs' AUROCs.</summary>
-    protected static double ReadAurocError(Tally tally) =>
-        ReadAccuracy(tally).Denominator * RatioSums.Read(tally, Influence).Error;
+    protected static double ReadAurocError(SumVector vector) =>
+        ReadAccuracy(vector).Denominator * RatioSums.Read(vector, Influence).Error;
 
     /// <summary>For classes or labels. The macro AUROC leaves out those that no row or every row has.</summary>
     /// <param name="smallestGroup">The patients of the rarest outcome that counts.</param>
-    protected static EvaluatedMetrics ReadSeveral(Tally tally, Ranks[] ranks, double smallestGroup)
+    protected static EvaluatedMetrics ReadSeveral(SumVector vector, Ranks[] ranks, double smallestGroup)
     {
         var areas = ranks.Select(one => one.Auroc).Where(double.IsFinite).ToList();
         var auroc = areas.Sum() / areas.Count;
 
         // A small group makes only its own part of the mean unsure.
         var patients = smallestGroup * Math.Max(1, areas.Count - 1);
-        return ReadAccuracyAndLoss(tally) with
+        return ReadAccuracyAndLoss(vector) with
         {
             MacroAuroc = auroc,
-            MacroAurocInterval = Interval.OfPairs(auroc, ReadAurocError(tally) / areas.Count, patients),
+            MacroAurocInterval = Interval.OfPairs(auroc, ReadAurocError(vector) / areas.Count, patients),
         };
     }
 
-    protected static EvaluatedMetrics ReadAccuracyAndLoss(Tally tally)
+    protected static EvaluatedMetrics ReadAccuracyAndLoss(SumVector vector)
     {
-        var accuracy = ReadAccuracy(tally);
+        var accuracy = ReadAccuracy(vector);
         return new EvaluatedMetrics
         {
             N = (long)accuracy.Denominator,
             Accuracy = accuracy.Value,
             AccuracyInterval = accuracy.BoundShare(),
-            LogLoss = RatioSums.Read(tally, Loss).Value,
+            LogLoss = RatioSums.Read(vector, Loss).Value,
         };
     }
 

@@ -11,7 +11,7 @@ internal sealed class SubgroupQuestion(
     ImmutableArray<ImmutableArray<TestedLevel>> levels, double[] histogram)
 {
     // All rounds of a job are padded to its longest answer. So many levels get fewer bins.
-    private const int UsualLength = 1 << 17, FewestBins = 64;
+    private const int DefaultLength = 1 << 17, MinBins = 64;
 
     private readonly int _outputs = evaluator.RankedOutputs;
     private readonly int _bins = ChooseBins(evaluator, subgroups);
@@ -22,20 +22,20 @@ internal sealed class SubgroupQuestion(
     private int Reals => CountReals(evaluator);
 
     /// <summary>The longer of both answers, if all levels are tested.</summary>
-    public static long MeasureLongest(Evaluator evaluator, TestSubgroups subgroups)
+    public static long MeasureMaxLengths(Evaluator evaluator, TestSubgroups subgroups)
     {
         // A target with fewer classes than declared gets more bins.
-        var usual = Math.Min(UsualLength, (long)subgroups.Levels * evaluator.HistogramLength);
-        var histograms = Math.Max(usual, 2L * FewestBins * evaluator.RankedOutputs * subgroups.Levels);
-        var measures = (long)subgroups.Levels * Tally.Create(1, CountReals(evaluator)).Length;
+        var defaultValue = Math.Min(DefaultLength, (long)subgroups.Levels * evaluator.HistogramLength);
+        var histograms = Math.Max(defaultValue, 2L * MinBins * evaluator.RankedOutputs * subgroups.Levels);
+        var measures = (long)subgroups.Levels * SumVector.Create(1, CountReals(evaluator)).Length;
         return Math.Max(histograms, measures);
     }
 
     /// <summary>Asks for the histogram of the scores in each group.</summary>
-    public TableQuestion AskForRanks() => new(_groups * HistogramLength, async (patients, stop) =>
+    public TableQuestion AskForRanks() => new(_groups * HistogramLength, async (patients, cancellationToken) =>
     {
         var answer = new double[_groups * HistogramLength];
-        foreach (var (group, rows) in await DivideAsync(patients, stop))
+        foreach (var (group, rows) in await DivideAsync(patients, cancellationToken))
         {
             var own = new double[HistogramLength];
             Ranking.Count(rows, BindBins(rows), _bins, own);
@@ -46,12 +46,13 @@ internal sealed class SubgroupQuestion(
 
     /// <summary>Asks for the patients and the ratios of each group.</summary>
     /// <param name="ranks">The totals of <see cref="AskForRanks"/>.</param>
-    public TableQuestion AskForMeasures(double[] ranks) => new(CreateTally().Length, async (patients, stop) =>
+    public TableQuestion AskForMeasures(double[] ranks) =>
+        new(CreateTally().Length, async (patients, cancellationToken) =>
     {
         var all = CreateTally();
-        foreach (var (group, rows) in await DivideAsync(patients, stop))
+        foreach (var (group, rows) in await DivideAsync(patients, cancellationToken))
         {
-            var own = Tally.Create(0, Reals);
+            var own = SumVector.Create(0, Reals);
             var ranking = new Ranking(ReadRanks(ranks, group), BindBins(rows));
             evaluator.MeasureMetrics(rows, ranking, own);
             OutputSums.Measure(rows, ranking, model.Goal.Threshold, own, evaluator.MetricRatios);
@@ -64,18 +65,18 @@ internal sealed class SubgroupQuestion(
     });
 
     /// <summary>Has the shape of the answer to <see cref="AskForMeasures"/>.</summary>
-    public Tally CreateTally() => Tally.Create(_groups, _groups * Reals);
+    public SumVector CreateTally() => SumVector.Create(_groups, _groups * Reals);
 
     /// <summary>The groups of one variable.</summary>
-    public IEnumerable<TestedGroup> Read(int variable, double[] ranks, Tally measures)
+    public IEnumerable<TestedGroup> Read(int variable, double[] ranks, SumVector measures)
     {
-        foreach (var (place, level) in levels[variable].Index())
+        foreach (var (index, level) in levels[variable].Index())
         {
-            var group = LocateFirst(variable) + place;
-            var tally = new Tally([], measures.Reals[(group * Reals)..((group + 1) * Reals)]);
+            var group = LocateFirst(variable) + index;
+            var vector = new SumVector([], measures.Reals[(group * Reals)..((group + 1) * Reals)]);
             var own = ReadRanks(ranks, group);
-            var metrics = evaluator.AddCounts(evaluator.ReadMetrics(tally, own), tally);
-            var outputs = OutputSums.Read(own, tally, evaluator.MetricRatios);
+            var metrics = evaluator.AddCounts(evaluator.ReadMetrics(vector, own), vector);
+            var outputs = OutputSums.Read(own, vector, evaluator.MetricRatios);
             yield return new TestedGroup(level.Name, measures.Counts[group], metrics, outputs);
         }
     }
@@ -88,8 +89,8 @@ internal sealed class SubgroupQuestion(
         var histograms = 2 * evaluator.RankedOutputs;
         if (histograms == 0)
             return 0;
-        var affordable = UsualLength / (histograms * subgroups.Levels);
-        return Math.Clamp(affordable, FewestBins, evaluator.HistogramLength / histograms);
+        var affordable = DefaultLength / (histograms * subgroups.Levels);
+        return Math.Clamp(affordable, MinBins, evaluator.HistogramLength / histograms);
     }
 
     private int LocateFirst(int variable) => levels.Take(variable).Sum(own => own.Length);
@@ -103,18 +104,18 @@ internal sealed class SubgroupQuestion(
     private Func<int, int, int> BindBins(Predictions rows) => evaluator.BindEqualBins(rows, histogram, _bins);
 
     // The groups that have a case at this hospital.
-    private async ValueTask<List<GroupRows>> DivideAsync(JobPatients patients, CancellationToken stop)
+    private async ValueTask<List<GroupRows>> DivideAsync(JobPatients patients, CancellationToken cancellationToken)
     {
-        var rows = await model.Predict.RepeatAsync(patients, stop);
+        var rows = await model.Predict.RepeatAsync(patients, cancellationToken);
         var groups = new List<GroupRows>();
         foreach (var (variable, assigned) in subgroups.Assign(rows, patients.Train.Table).Index())
         {
             var cases = Enumerable.Range(0, assigned.Length).ToLookup(row => assigned[row]);
-            foreach (var (place, level) in levels[variable].Index())
+            foreach (var (index, level) in levels[variable].Index())
             {
-                int[] own = [.. cases[level.Place]];
+                int[] own = [.. cases[level.Index]];
                 if (own.Length > 0)
-                    groups.Add(new GroupRows(LocateFirst(variable) + place, rows.Select(own)));
+                    groups.Add(new GroupRows(LocateFirst(variable) + index, rows.Select(own)));
             }
         }
         return groups;

@@ -12,7 +12,7 @@ public sealed class SubgroupVariable
     public const string Missing = "(missing)";
 
     // For each level of the expression: its place in Levels.
-    private readonly int[] _places;
+    private readonly int[] _indices;
 
     /// <param name="possible">The levels of <paramref name="value"/> that the job's filter can keep.</param>
     internal SubgroupVariable(Expression value, ImmutableArray<int> possible)
@@ -21,7 +21,7 @@ public sealed class SubgroupVariable
         Levels = [.. possible.Select(level => value.Levels[level])];
         if (!StudyPlan.IsHospital(value.Name) || Levels.IsEmpty)
             Levels = Levels.Add(Missing);
-        _places = [.. value.Levels.Select((_, level) => possible.IndexOf(level))];
+        _indices = [.. value.Levels.Select((_, level) => possible.IndexOf(level))];
     }
 
     public Expression Value { get; }
@@ -46,15 +46,15 @@ public sealed class SubgroupVariable
     public int[] Assign(ReadOnlyMemory<int> rows, Table table)
     {
         var read = Value.Bind(table);
-        return Array.ConvertAll(rows.ToArray(), row => FindPlace(read(row)));
+        return Array.ConvertAll(rows.ToArray(), row => FindIndex(read(row)));
     }
 
     /// <summary>The same as an expression.</summary>
-    public Expression BindPlace() => Expression.Combine(ValueKind.Number, level => FindPlace(level[0]), Value);
+    public Expression BindPlace() => Expression.Combine(ValueKind.Number, level => FindIndex(level[0]), Value);
 
-    private int FindPlace(double level)
+    private int FindIndex(double level)
     {
-        var place = level >= 0 ? _places[(int)level] : -1;
-        return place >= 0 ? place : Levels.Length - 1;
+        var index = level >= 0 ? _indices[(int)level] : -1;
+        return index >= 0 ? index : Levels.Length - 1;
     }
 }

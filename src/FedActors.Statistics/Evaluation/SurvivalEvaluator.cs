@@ -10,7 +10,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     private const int Pairs = 0, Events = 1, Loss = 2;
 
     // In nats for each row. Hazards that lie very far apart can make the loss infinite.
-    private const double LargestLoss = 35;
+    private const double MaxLoss = 35;
     private const int Steps = 200;
 
     private static readonly string[] Thirds = ["low", "middle", "high"];
@@ -23,8 +23,8 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     internal override int MetricRatios => Loss + 1;
 
     // For each third and each step of time: the rows at risk, and their events.
-    internal override Tally CreateTally() =>
-        Tally.Create(2 * Steps * Thirds.Length, (MetricRatios + (_calibration?.Ratios ?? 0)) * RatioSums.Length);
+    internal override SumVector CreateTally() =>
+        SumVector.Create(2 * Steps * Thirds.Length, (MetricRatios + (_calibration?.Ratios ?? 0)) * RatioSums.Length);
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
@@ -32,16 +32,16 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
             histogram[FindHazardBin(hazard)]++;
     }
 
-    internal override void Measure(Predictions rows, double[] histogram, Tally tally)
+    internal override void Measure(Predictions rows, double[] histogram, SumVector vector)
     {
         var truth = rows.Truth;
-        MeasureMetrics(rows, Ranking.None, tally);
+        MeasureMetrics(rows, Ranking.None, vector);
         var thirds = Divide(histogram, Thirds.Length);
-        _calibration?.Measure(rows, FindThird, tally);
+        _calibration?.Measure(rows, FindThird, vector);
         var width = ChooseWidth();
         for (var row = 0; row < truth.Rows; row++)
         {
-            var counts = tally.Counts.AsSpan(2 * Steps * FindThird(row), 2 * Steps);
+            var counts = vector.Counts.AsSpan(2 * Steps * FindThird(row), 2 * Steps);
             var first = RoundUp(Concordance.GetEntry(truth, row));
             var last = Math.Max(0, RoundUp(truth.Times[row]) - 1);
             if (truth.Labels[row] == 1 && last < Steps)
@@ -58,46 +58,46 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
         int RoundUp(double time) => (int)Math.Clamp(Math.Ceiling(time / width - 1e-9), 0, Steps + 1);
     }
 
-    internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
+    internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
     {
-        if (RatioSums.Read(tally, Events).Patients == 0)
+        if (RatioSums.Read(vector, Events).Patients == 0)
             return result;
-        foreach (var (third, counts) in Thirds.Zip(tally.Counts.Chunk(2 * Steps)))
+        foreach (var (third, counts) in Thirds.Zip(vector.Counts.Chunk(2 * Steps)))
         {
             var points = TraceSurvival(atRisk: counts[..Steps], events: counts[Steps..], result.SmallCounts);
             result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
         }
-        result = result.WithMetrics(ReadMetrics(tally, []));
-        result = _calibration?.Publish(tally, RatioSums.Read(tally, Loss).Patients, result) ?? result;
+        result = result.WithMetrics(ReadMetrics(vector, []));
+        result = _calibration?.Publish(vector, RatioSums.Read(vector, Loss).Patients, result) ?? result;
         return result.Explain("The C-index compares patients of the same hospital. "
             + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
     }
 
     // Rows are compared only with those at the same place.
-    internal override void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally)
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
     {
         var meanLoss = MeasureLoss(rows) / rows.Truth.Rows;
-        var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, LargestLoss) : LargestLoss;
-        RatioSums.AddMean(tally, Loss, rows, _ => cutLoss);
+        var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, MaxLoss) : MaxLoss;
+        RatioSums.AddMean(vector, Loss, rows, _ => cutLoss);
 
         var concordance = new Concordance(rows.Answers.Span, rows.Truth);
-        RatioSums.Add(tally, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
-        RatioSums.AddShare(tally, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
+        RatioSums.Add(vector, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
+        RatioSums.AddShare(vector, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
     }
 
-    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks)
     {
-        var rows = (long)RatioSums.Read(tally, Loss).Denominator;
-        return Concordance.ReadMetrics(rows, RatioSums.Read(tally, Pairs), RatioSums.Read(tally, Events).Patients);
+        var rows = (long)RatioSums.Read(vector, Loss).Denominator;
+        return Concordance.ReadMetrics(rows, RatioSums.Read(vector, Pairs), RatioSums.Read(vector, Events).Patients);
     }
 
-    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) =>
-        metrics with { Events = RatioSums.Read(tally, Events).Denominator };
+    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, SumVector vector) =>
+        metrics with { Events = RatioSums.Read(vector, Events).Denominator };
 
-    internal override Metrics ReadRound(Tally tally, Ranks[] ranks) =>
+    internal override Metrics ReadRound(SumVector vector, Ranks[] ranks) =>
         AddCounts(
-            ReadMetrics(tally, ranks), tally).ToPlain() with
-        { PartialLogLoss = RatioSums.Read(tally, Loss).Value };
+            ReadMetrics(vector, ranks), vector).ToPlain() with
+        { PartialLogLoss = RatioSums.Read(vector, Loss).Value };
 
     private int FindHazardBin(double score) => FindBin(score - (goal.Logits?.Mean ?? 0));
 
@@ -111,8 +111,8 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     {
         if (small.IsSmall(atRisk.Max()))
             yield break;
-        var fewest = Math.Max(1, atRisk.Max() / 10);
-        var last = Array.FindLastIndex(atRisk, count => count >= fewest);
+        var min = Math.Max(1, atRisk.Max() / 10);
+        var last = Array.FindLastIndex(atRisk, count => count >= min);
         var width = ChooseWidth();
         var survival = 1.0;
         var undrawn = 0.0;
@@ -130,12 +130,12 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     // The smallest round width with which the grid covers nearly all times.
     private double ChooseWidth()
     {
-        var least = (goal.Outcome.Mean + 2 * goal.Outcome.Deviation) / Steps;
+        var min = (goal.Outcome.Mean + 2 * goal.Outcome.Deviation) / Steps;
         for (var power = 1L; power < 1e18; power *= 10)
         {
             foreach (var digit in (int[])[1, 2, 5])
             {
-                if (digit * power / 1e6 >= least)
+                if (digit * power / 1e6 >= min)
                     return digit * power / 1e6;
             }
         }

@@ -9,15 +9,15 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Evaluation;
 
-/// <summary>The subgroups in which a job tests its model, with or without noise. They follow from the job and its
-/// dictionary alone, so binding them reads no patient.</summary>
+/// <summary>The subgroups in which a job tests its model, with or without differential privacy. They follow from the
+/// job and its dictionary alone, so binding them reads no patient.</summary>
 public sealed class TestSubgroups
 {
     /// <summary>The most variables of a job.</summary>
-    public const int MostVariables = 20;
+    public const int MaxVariables = 20;
 
     /// <summary>The most levels of all variables together.</summary>
-    public const int MostLevels = 1000;
+    public const int MaxLevels = 1000;
 
     private readonly JobContext _job;
 
@@ -30,11 +30,11 @@ public sealed class TestSubgroups
     {
         _job = job;
         Key = key;
-        if (texts.Length > MostVariables)
-            throw SettingFault.Forbid(key, $"a job has at most {MostVariables} of them");
+        if (texts.Length > MaxVariables)
+            throw SettingFault.Forbid(key, $"a job has at most {MaxVariables} of them");
         Variables = [.. texts.Select(Bind).DistinctBy(variable => variable.Name)];
-        if (Levels > MostLevels)
-            throw SettingFault.Forbid(key, $"they have more than {MostLevels} levels together");
+        if (Levels > MaxLevels)
+            throw SettingFault.Forbid(key, $"they have more than {MaxLevels} levels together");
         foreach (var variable in Variables)
         {
             if (variable.Value.Columns.Intersect(outcome, StringComparer.OrdinalIgnoreCase).Any())
@@ -56,14 +56,15 @@ public sealed class TestSubgroups
     public ImmutableArray<string> Columns => [.. Variables.SelectMany(variable => variable.Value.Columns).Distinct()];
 
     /// <summary>What officers must know of the subgroups, beside the sums.</summary>
-    public Disclosure Limits => new(MostRounds: 0) { Columns = Columns };
+    public AnalysisLimits Limits => new(MaxRounds: 0) { Columns = Columns };
 
     /// <summary>For each variable: the level of each case. A case's level depends on its own row alone.</summary>
     /// <param name="table">The job's table at the hospital that has made the predictions.</param>
     public int[][] Assign(Predictions rows, Table table) =>
         [.. Variables.Select(variable => variable.Assign(rows, table))];
 
-    /// <summary>The same as expressions. They are the first values of a row in a test with noise.</summary>
+    /// <summary>The same as expressions. They are the first values of a row in a test with differential
+    /// privacy.</summary>
     public ImmutableArray<Expression> BindPlaces() => [.. Variables.Select(variable => variable.BindPlace())];
 
     /// <summary>The result with the dictionary's labels for the variables and their levels.</summary>
@@ -73,8 +74,8 @@ public sealed class TestSubgroups
         foreach (var value in Variables.Select(variable => variable.Value))
         {
             result = result.AddLabel(value.Name, labels.Name(value));
-            foreach (var (place, level) in value.Levels.Index())
-                result = result.AddLabel($"{value.Name}={level}", labels.NameLevel(value, place));
+            foreach (var (index, level) in value.Levels.Index())
+                result = result.AddLabel($"{value.Name}={level}", labels.NameLevel(value, index));
         }
         return result;
     }

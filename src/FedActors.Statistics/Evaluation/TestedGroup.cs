@@ -6,5 +6,5 @@ namespace FedActors.Statistics.Evaluation;
 internal sealed record TestedGroup(string Level, double Patients, EvaluatedMetrics Metrics, OutputSums[] Outputs);
 
 /// <summary>A level of a subgroup that has enough tested patients for estimates of its own.</summary>
-/// <param name="Place">In <see cref="SubgroupVariable.Levels"/>.</param>
-internal sealed record TestedLevel(string Name, int Place);
+/// <param name="Index">In <see cref="SubgroupVariable.Levels"/>.</param>
+internal sealed record TestedLevel(string Name, int Index);

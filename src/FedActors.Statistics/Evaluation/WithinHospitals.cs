@@ -23,12 +23,12 @@ internal sealed class WithinHospitals
 
     private readonly List<RatioSums> _pairs = [];
 
-    /// <param name="first">The place of the first ratio in the tally.</param>
-    public WithinHospitals(Tally tally, int first, int outputs)
+    /// <param name="first">The place of the first ratio in the sum vector.</param>
+    public WithinHospitals(SumVector vector, int first, int outputs)
     {
         for (var at = first; at < first + Ratios * outputs; at += Ratios)
         {
-            var pairs = RatioSums.Read(tally, at);
+            var pairs = RatioSums.Read(vector, at);
             if (pairs.Patients == 0)
                 continue;
             _pairs.Add(pairs);
@@ -42,7 +42,7 @@ internal sealed class WithinHospitals
     private double Error => 2 * _pairs.Sum(pairs => pairs.Error) / _pairs.Count;
 
     /// <summary>One hospital's part of the sum. It ranks the rows exactly.</summary>
-    public static void Measure(Predictions rows, int outputs, Tally tally, int first)
+    public static void Measure(Predictions rows, int outputs, SumVector vector, int first)
     {
         var ranking = Ranking.RankExactly(rows, outputs);
         foreach (var (output, ranks) in ranking.Ranks.Index())
@@ -50,7 +50,7 @@ internal sealed class WithinHospitals
             if (!double.IsFinite(ranks.Auroc))
                 continue;
             var at = first + Ratios * output;
-            RatioSums.Add(tally, at, rows, row => Weigh(row) * FindRightShare(row), Weigh);
+            RatioSums.Add(vector, at, rows, row => Weigh(row) * FindRightShare(row), Weigh);
 
             // The non-cases together weigh as much as the cases. Both give the same AUROC, and both add to its error.
             double Weigh(int row) => rows.IsPositive(row, output) ? 1 : ranks.Positives / ranks.Negatives;

@@ -18,11 +18,11 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
     public override string Ratio => "odds ratio";
     public override string InverseLink => "plogis";
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {
         if (formula.HasRandomIntercept)
-            return new QuadratureForm(this, formula, keys, varianceSlope: mean => 1 - 2 * mean);
-        return keys.Firth ? new FirthForm(this, formula) : new Form(this, formula);
+            return new QuadratureSpec(this, formula, keys, varianceSlope: mean => 1 - 2 * mean);
+        return keys.Firth ? new FirthSpec(this, formula) : new Spec(this, formula);
     }
 
     // The outcome needs no rule, because its range is public.
@@ -39,13 +39,13 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
 
     public string? AdviseOnNoise(FormulaModel model) => null;
 
-    private sealed class Form(GlmFamily family, Formula formula) : GlmForm(family, formula)
+    private sealed class Spec(GlmFamily family, Formula formula) : GlmSpec(family, formula)
     {
         protected override ModelOptions OwnOptions =>
             ModelOptions.Means | ModelOptions.LeaveOneHospitalOut | ModelOptions.Firth;
     }
 
-    private sealed class FirthForm(GlmFamily family, Formula formula) : GlmForm(family, formula)
+    private sealed class FirthSpec(GlmFamily family, Formula formula) : GlmSpec(family, formula)
     {
         public override string Criterion => "Firth's penalised likelihood";
 

@@ -12,8 +12,8 @@ public sealed class CoxFamily : RegressionFamily
 {
     public override string Name => "cox";
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys) =>
-        new CoxForm(formula, BindOneEvent(formula), keys.IsBreslow);
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys) =>
+        new CoxSpec(formula, BindOneEvent(formula), keys.IsBreslow);
 
     public override FaultException RefuseNoise() => NoiseFaults.RefuseUnproven(
         "family", "a Cox model, because one patient changes the sums of all others",
@@ -32,7 +32,7 @@ public sealed class CoxFamily : RegressionFamily
 }
 
 /// <summary>A Cox model, bound to a formula. Each hospital is a stratum.</summary>
-public class CoxForm(Formula formula, SurvivalOutcome outcome, bool isBreslow) : ModelForm(formula)
+public class CoxSpec(Formula formula, SurvivalOutcome outcome, bool isBreslow) : ModelSpec(formula)
 {
     public override SurvivalOutcome Survival => outcome;
     public override Expression Outcome => outcome.Event;

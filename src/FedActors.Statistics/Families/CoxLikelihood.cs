@@ -9,12 +9,12 @@ namespace FedActors.Statistics.Families;
 /// <param name="SecondHessian">With g² instead of g.</param>
 public sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[] Hessian, double[] SecondHessian)
 {
-    public static int Measure(int columns) => 1 + columns + 2 * PackedUpper.Length(columns);
+    public static int Measure(int columns) => 1 + columns + 2 * PackedSymmetricMatrix.Length(columns);
 
     public static TimeTrend Read(double[] numbers, int columns)
     {
         var hessianAt = 1 + columns;
-        var secondAt = hessianAt + PackedUpper.Length(columns);
+        var secondAt = hessianAt + PackedSymmetricMatrix.Length(columns);
         return new TimeTrend(numbers[0], numbers[1..hessianAt], numbers[hessianAt..secondAt], numbers[secondAt..]);
     }
 
@@ -27,7 +27,7 @@ public sealed record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Col
     // The search begins without any effect.
     public override bool KeepsFirstSums => !IsWide;
 
-    private bool IsWide => Columns > Derivatives.MostForHessian;
+    private bool IsWide => Columns > Derivatives.MaxForHessian;
 
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
@@ -48,7 +48,7 @@ public sealed record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Col
         var outcomes = prepared.Outcomes;
         var atZero = Enumerable.Range(0, prepared.Rows)
             .Count(row => outcomes.Times[row] == 0 && outcomes.Labels[row] == 1);
-        var triangle = PackedUpper.Length(Columns);
+        var triangle = PackedSymmetricMatrix.Length(Columns);
         var trend = new TimeTrend(atZero, new double[Columns], new double[triangle], new double[triangle]);
         var point = fit.Search!.Point;
         var likelihood = Open(prepared);

@@ -78,7 +78,7 @@ internal sealed class CoxTests(FinishedFit finished)
         double[][] mixed = [.. finished.Design.Columns.Select((_, j) => ReadColumn(trend.Hessian, j))];
         var explained = Array.ConvertAll(mixed, information.Solve);
         double[] scores = [.. trend.Gradient.Zip(
-            explained, (score, shares) => score - EightLanes.Dot(shares, AtEstimate.Gradient))];
+            explained, (score, shares) => score - DeterministicSum.Dot(shares, AtEstimate.Gradient))];
         foreach (var term in _free.GroupBy(column => finished.Design.Columns[column].Term!))
             result = result.Add(Test($"{Proportional}: {term.Key.Name}", [.. term]));
         var overall = Test(Proportional, _free);
@@ -95,11 +95,13 @@ internal sealed class CoxTests(FinishedFit finished)
             Significance.TestAllZero(name, Pick(scores, columns), (i, j) => Remain(columns[i], columns[j]));
 
         double Remain(int i, int j) =>
-            trend.SecondHessian[PackedUpper.Locate(Method.Columns, i, j)] - EightLanes.Dot(mixed[i], explained[j]);
+            trend.SecondHessian[PackedSymmetricMatrix.Locate(Method.Columns, i, j)] - DeterministicSum.Dot(
+                mixed[i], explained[j]);
     }
 
     private double[] ReadColumn(double[] matrix, int column) =>
-        [.. finished.Design.Columns.Select((_, row) => matrix[PackedUpper.Locate(Method.Columns, row, column)])];
+        [.. finished.Design.Columns.Select(
+            (_, row) => matrix[PackedSymmetricMatrix.Locate(Method.Columns, row, column)])];
 
-    private static double[] Pick(double[] values, int[] places) => Array.ConvertAll(places, place => values[place]);
+    private static double[] Pick(double[] values, int[] indices) => Array.ConvertAll(indices, index => values[index]);
 }

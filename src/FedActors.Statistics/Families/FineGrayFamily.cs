@@ -23,7 +23,7 @@ internal sealed class FineGrayFamily : RegressionFamily
 
     public override bool NeedsRobustErrors => true;
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {
         var outcome = SurvivalOutcome.Bind(formula);
         var status = outcome.Event;
@@ -47,7 +47,7 @@ internal sealed class FineGrayFamily : RegressionFamily
 /// <param name="cause">A level of the status.</param>
 internal sealed class Subdistribution(
     Formula formula, SurvivalOutcome outcome, Expression status, int cause, bool isBreslow)
-    : CoxForm(formula, outcome, isBreslow)
+    : CoxSpec(formula, outcome, isBreslow)
 {
     // Every time is at least 0.
     private const double Beginning = -1;
@@ -81,12 +81,12 @@ internal sealed class Subdistribution(
     // The likelihood of split rows depends on how they are split.
     public override JobResult AddStatistics(JobResult result, FinishedFit finished) => result;
 
-    public override PatientTable Expand(PatientTable rows, Records records, Design design, StandardErrors errors)
+    public override PatientTable Expand(PatientTable rows, PatientRecords records, Design design, StandardErrors errors)
     {
         var pieces = ListPieces(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
         var values = new double[checked(pieces.Count * rows.Features)];
-        foreach (var (place, piece) in pieces.Index())
-            rows.Row(piece.Record).CopyTo(values.AsSpan(place * rows.Features));
+        foreach (var (index, piece) in pieces.Index())
+            rows.Row(piece.Record).CopyTo(values.AsSpan(index * rows.Features));
         var outcomes = Outcomes.Survival(
             Read(piece => piece.Stop), Read(piece => rows.Labels[piece.Record]),
             Read(piece => rows.Outcomes.Strata[piece.Record]), Read(piece => piece.Start));

@@ -23,7 +23,7 @@ internal sealed record FirthLikelihood(int Columns, InterceptKind Intercept)
     public override IFitStep PlanSearch(FitMethod method, Fit fit) =>
         fit.Pending is null ? new FirthInformationStep(method, fit) : new FirthScoreStep(method, fit);
 
-    public override int CountMostSums(int mostInSearch) => 2 * base.CountMostSums(mostInSearch);
+    public override int CountMaxSums(int maxInSearch) => 2 * base.CountMaxSums(maxInSearch);
 }
 
 /// <summary>The first of the two sums of a step: the plain derivatives.</summary>
@@ -65,13 +65,13 @@ internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
         var point = fit.Search!.Propose();
         var information = Factorise(method, fit)!;
         var gradient = new double[method.Columns];
-        var hessian = new double[PackedUpper.Length(method.Columns)];
+        var hessian = new double[PackedSymmetricMatrix.Length(method.Columns)];
         rows = method.Prepare(rows, fit, point);
         for (var row = 0; row < rows.Rows; row++)
         {
             var inputs = rows.Row(row).ToArray();
             var (_, risk, variance) = Logistic.Evaluate(0, rows.Score(row, point));
-            var leverage = rows.GetWeight(row) * variance * EightLanes.Dot(inputs, information.Solve(inputs));
+            var leverage = rows.GetWeight(row) * variance * DeterministicSum.Dot(inputs, information.Solve(inputs));
             TensorPrimitives.FusedMultiplyAdd(inputs, leverage * (risk - 0.5), gradient, gradient);
             OuterProducts.Add(inputs, leverage * variance, hessian);
         }

@@ -16,11 +16,11 @@ public sealed class GaussianFamily : GlmFamily, IProvenWithNoise
     public override Distribution Distribution { get; } = new GaussianDistribution();
     public override string InverseLink => "";
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {
         if (formula.HasRandomIntercept)
-            return new LinearMixedForm(this, formula, isRestricted: keys.Reml);
-        return new Form(this, formula);
+            return new LinearMixedSpec(this, formula, isRestricted: keys.Reml);
+        return new Spec(this, formula);
     }
 
     public INoisyFamily CreateNoisy(FormulaModel model)
@@ -30,7 +30,7 @@ public sealed class GaussianFamily : GlmFamily, IProvenWithNoise
         return new NoisyGlm.Linear(NoisyCohort.RequireRange(outcome, "formula"), step);
     }
 
-    private sealed class Form(GlmFamily family, Formula formula) : GlmForm(family, formula)
+    private sealed class Spec(GlmFamily family, Formula formula) : GlmSpec(family, formula)
     {
         public override string Criterion => "least squares";
 
@@ -62,7 +62,7 @@ public sealed class GaussianDistribution : Distribution
     public override RowLoss Evaluate(double outcome, double score) =>
         new((score - outcome) * (score - outcome) / 2, score - outcome, 1);
 
-    public override NullShare ShareNullModel(double outcome, double offset) => new(outcome - offset, Exposure: 1);
+    public override NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome - offset, Exposure: 1);
 }
 
 /// <summary>The likelihood of a linear regression.</summary>

@@ -19,7 +19,7 @@ public sealed record OutcomeRule(Func<double, bool> Allows, string Complaint, st
 /// <summary>A generalised linear model. A distribution and a few words make a family with all usual options.</summary>
 public abstract class GlmFamily : RegressionFamily
 {
-    /// <inheritdoc cref="ModelForm.Title"/>
+    /// <inheritdoc cref="ModelSpec.Title"/>
     public abstract string Title { get; }
 
     public abstract Distribution Distribution { get; }
@@ -29,11 +29,11 @@ public abstract class GlmFamily : RegressionFamily
     /// <summary>Null if the outcome can be any number.</summary>
     public virtual OutcomeRule? Outcomes => null;
 
-    /// <inheritdoc cref="ModelForm.Ratio"/>
+    /// <inheritdoc cref="ModelSpec.Ratio"/>
     public virtual string? Ratio => null;
 
-    /// <inheritdoc cref="ModelForm.InverseLink"/>
+    /// <inheritdoc cref="ModelSpec.InverseLink"/>
     public virtual string? InverseLink => null;
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys) => new GlmForm(this, formula);
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys) => new GlmSpec(this, formula);
 }

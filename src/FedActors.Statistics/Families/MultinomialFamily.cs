@@ -18,11 +18,11 @@ public sealed class MultinomialFamily : RegressionFamily
 {
     public override string Name => "multinomial";
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys) => new MultinomialForm(formula);
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys) => new MultinomialSpec(formula);
 }
 
 /// <summary>A multinomial model, bound to a formula.</summary>
-public sealed class MultinomialForm(Formula formula) : ClassForm(formula, isOrdered: false)
+public sealed class MultinomialSpec(Formula formula) : CategoricalSpec(formula, isOrdered: false)
 {
     public override string Title => "a multinomial logistic regression";
     public override string? InverseLink => Formula.HasHospitalStrata ? null : "softmax";
@@ -77,14 +77,14 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
     public override void Judge(PatientTable rows, double[] point) =>
         Tripwire.CheckClasses(rows, (row, label) => Score(rows.Row(row), Classes.IndexOf(label), point));
 
-    public override Likelihood Stratify() => new OwnIntercepts(this);
+    public override Likelihood Stratify() => new HospitalIntercepts(this);
 
     /// <summary>The chance of each class.</summary>
     public double[] Predict(ReadOnlySpan<double> inputs, double[] point)
     {
-        var chances = Score(inputs, point);
-        StableMath.Softmax(chances);
-        return chances;
+        var probabilities = Score(inputs, point);
+        StableMath.Softmax(probabilities);
+        return probabilities;
     }
 
     /// <summary>Returns the loss of one row, and replaces the score of each class with its chance.</summary>
@@ -100,20 +100,21 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
     protected override double AddRow(PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
     {
         var inputs = rows.Row(row);
-        var chances = Score(inputs, point);
+        var probabilities = Score(inputs, point);
         var own = Classes.IndexOf((int)rows.Labels[row]);
-        var loss = Evaluate(chances, own);
+        var loss = Evaluate(probabilities, own);
         var weight = rows.GetWeight(row);
-        for (var k = 1; k < chances.Length; k++)
+        for (var k = 1; k < probabilities.Length; k++)
         {
             // Near separation, 1 - p would lose the chance of the other classes.
-            var others = chances[k] < 0.5 ? 1 - chances[k] : AddOthers(chances, k);
+            var others = probabilities[k] < 0.5 ? 1 - probabilities[k] : AddOthers(probabilities, k);
             var into = gradient.AsSpan((k - 1) * Columns, Columns);
-            TensorPrimitives.MultiplyAdd(inputs, weight * (k == own ? -others : chances[k]), into, into);
+            TensorPrimitives.MultiplyAdd(inputs, weight * (k == own ? -others : probabilities[k]), into, into);
             if (hessian.Length == Parameters)
-                OuterProducts.Add(inputs, weight * chances[k] * others, hessian.AsSpan((k - 1) * Columns, Columns));
+                OuterProducts.Add(
+                    inputs, weight * probabilities[k] * others, hessian.AsSpan((k - 1) * Columns, Columns));
             else
-                AddBlocks(inputs, weight * chances[k], k, others, chances, hessian);
+                AddBlocks(inputs, weight * probabilities[k], k, others, probabilities, hessian);
         }
         return weight * loss;
     }
@@ -126,14 +127,14 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
         return scores;
     }
 
-    private double Score(ReadOnlySpan<double> inputs, int place, double[] point) =>
-        place <= 0 ? 0 : EightLanes.Dot(inputs, point.AsSpan((place - 1) * Columns, Columns));
+    private double Score(ReadOnlySpan<double> inputs, int index, double[] point) =>
+        index <= 0 ? 0 : DeterministicSum.Dot(inputs, point.AsSpan((index - 1) * Columns, Columns));
 
-    private static double AddOthers(ReadOnlySpan<double> chances, int own)
+    private static double AddOthers(ReadOnlySpan<double> probabilities, int own)
     {
         var sum = 0.0;
-        for (var k = 0; k < chances.Length; k++)
-            sum += k == own ? 0 : chances[k];
+        for (var k = 0; k < probabilities.Length; k++)
+            sum += k == own ? 0 : probabilities[k];
         return sum;
     }
 
@@ -143,7 +144,7 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
     {
         for (var i = 0; i < Columns; i++)
         {
-            var into = hessian.AsSpan(PackedUpper.RowStart(Parameters, (own - 1) * Columns + i));
+            var into = hessian.AsSpan(PackedSymmetricMatrix.RowStart(Parameters, (own - 1) * Columns + i));
             TensorPrimitives.MultiplyAdd(inputs[i..], factor * others * inputs[i], into[..(Columns - i)], into);
             into = into[(Columns - i)..];
             for (var later = own + 1; later < chances.Length; later++)
@@ -155,7 +156,7 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
     }
 
     /// <summary>Each hospital has an intercept of its own for each class but the first.</summary>
-    private sealed record OwnIntercepts(MultinomialLikelihood Slopes) : ProfileLikelihood(Slopes.Columns)
+    private sealed record HospitalIntercepts(MultinomialLikelihood Slopes) : ProfileLikelihood(Slopes.Columns)
     {
         protected override RowLikelihood Whole => Slopes with { Columns = Columns + 1 };
 

@@ -46,20 +46,20 @@ internal sealed class NegativeBinomialDistribution(double theta) : PoissonDistri
     // gives the same, but loses all digits for a large theta. The rest of a long sum: Euler and Maclaurin.
     private RowLoss SumGammaRatio(double outcome)
     {
-        double sum = 0, slope = 0, bend = 0;
+        double sum = 0, slope = 0, curvature = 0;
         for (var k = 1; k < Math.Min(outcome, DirectTerms); k++)
         {
             var share = k / (Theta + k);
             sum += StableMath.Log1p(k / Theta);
             slope -= share;
-            bend += share * (1 - share);
+            curvature += share * (1 - share);
         }
         if (outcome <= DirectTerms)
-            return new RowLoss(sum, slope, bend);
+            return new RowLoss(sum, slope, curvature);
         var from = Integrate(DirectTerms - 0.5);
         var to = Integrate(outcome - 0.5);
         return new RowLoss(
-            sum + to.Loss - from.Loss, slope + to.Residual - from.Residual, bend + to.Curvature - from.Curvature);
+            sum + to.Loss - from.Loss, slope + to.Residual - from.Residual, curvature + to.Curvature - from.Curvature);
     }
 
     private RowLoss Integrate(double k)

@@ -25,12 +25,12 @@ internal sealed class NegativeBinomialFamily : GlmFamily
     // That of the first search.
     public override Distribution Distribution { get; } = new PoissonDistribution();
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys) => new Form(this, formula);
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys) => new Spec(this, formula);
 
     public override FaultException RefuseNoise() => NoiseFaults.RefuseUnproven("family", "a negative binomial model",
         "Write family = poisson. With noise, its errors allow for overdispersion.");
 
-    private sealed class Form(GlmFamily family, Formula formula) : GlmForm(family, formula)
+    private sealed class Spec(GlmFamily family, Formula formula) : GlmSpec(family, formula)
     {
         public override ModelOptions Options => base.Options & ~(ModelOptions.LikelihoodRatios | ModelOptions.Penalty);
 
@@ -42,7 +42,7 @@ internal sealed class NegativeBinomialFamily : GlmFamily
         public override string NameFitted(FinishedFit finished) =>
             FindTheta(finished) is null ? new PoissonFamily().Title : Title;
 
-        public override IEnumerable<string> ListDoubts(FinishedFit finished)
+        public override IEnumerable<string> ListConcerns(FinishedFit finished)
         {
             if (FindTheta(finished) is null)
                 yield return "The counts vary no more than Poisson's, so theta is infinite. The result is that of a "
@@ -62,7 +62,7 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
     : GlmLikelihood(new PoissonDistribution(), Columns, Intercept)
 {
     /// <summary>With a larger theta, the likelihood equals Poisson's within rounding.</summary>
-    public const double LargestTheta = 1e10;
+    public const double MaxTheta = 1e10;
 
     // The diagnostics end with the sum of (outcome - mean)² - outcome, and with that of mean².
     private const int ExcessAt = GlmTotals.Length, SquaredMeansAt = ExcessAt + 1;
@@ -78,17 +78,17 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
 
     public override Fit Continue(Fit finished)
     {
-        var search = finished.Search!;
+        var minimiser = finished.Search!;
         var totals = finished.Final!.Diagnostics;
         var theta = totals[SquaredMeansAt] / totals[ExcessAt];
-        if (HasTheta(search.Point) || theta is not (> 0 and < LargestTheta))
+        if (HasTheta(minimiser.Point) || theta is not (> 0 and < MaxTheta))
             return finished;
-        var start = search.Status == FitStatus.Converged ? search.Point : Begin(finished.Moments!);
-        var next = Search.Begin([.. start, PortableMath.Log(theta)]);
+        var start = minimiser.Status == FitStatus.Converged ? minimiser.Point : Begin(finished.Moments!);
+        var next = MinimiserState.Begin([.. start, PortableMath.Log(theta)]);
         return finished with { Stage = FitStage.Search, Search = next, Final = null };
     }
 
-    public override int CountMostSums(int mostInSearch) => 2 * base.CountMostSums(mostInSearch);
+    public override int CountMaxSums(int maxInSearch) => 2 * base.CountMaxSums(maxInSearch);
 
     public override int MeasureSearch() => Math.Max(base.MeasureSearch(), ThetaStep.Measure(Columns));
 

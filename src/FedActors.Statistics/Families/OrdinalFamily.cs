@@ -19,16 +19,16 @@ internal sealed class OrdinalFamily : RegressionFamily
 {
     public override string Name => "ordinal";
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {
         if (!formula.HasIntercept)
             throw formula.Refuse("The thresholds take the place of the intercept.", "Remove the -1 or the 0.");
-        return new OrdinalForm(formula);
+        return new OrdinalSpec(formula);
     }
 }
 
 /// <summary>A proportional-odds model, bound to a formula.</summary>
-internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdered: true)
+internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, isOrdered: true)
 {
     public override string Title => "a proportional-odds logistic regression";
     public override ModelOptions Options => ModelOptions.Usual | ModelOptions.Penalty | ModelOptions.HospitalStrata;
@@ -37,7 +37,7 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
         Formula.HasHospitalStrata ? InterceptKind.EachHospital : InterceptKind.Thresholds;
 
     public override Likelihood CreateLikelihood(Design design) => Formula.HasHospitalStrata
-        ? new OwnShift(design.Columns.Length, ListClasses(design), FixedThresholds: 1)
+        ? new HospitalShift(design.Columns.Length, ListClasses(design), FixedThresholds: 1)
         : new ProportionalOdds(design.Columns.Length, ListClasses(design));
 
     // The checks take an ordered outcome as a number. Its middle classes differ between hospitals by nature.
@@ -69,7 +69,7 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
     /// <summary>Each hospital shifts all thresholds by an intercept of its own. They share their distances.</summary>
     /// <param name="FixedThresholds">The first thresholds that stay 0. A fit needs one, because the intercepts take
     /// its place.</param>
-    private sealed record OwnShift(int Columns, ImmutableArray<int> Classes, int FixedThresholds)
+    private sealed record HospitalShift(int Columns, ImmutableArray<int> Classes, int FixedThresholds)
         : ProfileLikelihood(Columns)
     {
         protected override RowLikelihood Whole { get; } = new ProportionalOdds(Columns + 1, Classes);
@@ -83,7 +83,7 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
         public override double[] Begin(ColumnMoments moments)
         {
             var start = Whole.Begin(moments);
-            return [.. new double[Columns], .. Shared[Columns..].Select(place => start[place] - start[Columns + 1])];
+            return [.. new double[Columns], .. Shared[Columns..].Select(index => start[index] - start[Columns + 1])];
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
 
         private int Thresholds => Classes.Length - 1;
 
-        public override Likelihood Stratify() => new OwnShift(Columns, Classes, FixedThresholds: 0);
+        public override Likelihood Stratify() => new HospitalShift(Columns, Classes, FixedThresholds: 0);
 
         // All classes are equally likely at the mean offset.
         public override double[] Begin(ColumnMoments moments) =>

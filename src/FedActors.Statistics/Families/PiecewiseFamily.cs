@@ -9,26 +9,26 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;
 
-/// <summary><c>family = piecewise-exponential</c>: a Poisson regression of the rows of <see cref="Intervals"/>.
+/// <summary><c>family = piecewise-exponential</c>: a Poisson regression of the rows of <see cref="TimeIntervals"/>.
 /// </summary>
 internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
 {
     public override string Name => "piecewise-exponential";
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {
         var outcome = CoxFamily.BindOneEvent(formula);
-        return new Form(formula, outcome, new Intervals(keys.Times, outcome, formula));
+        return new Spec(formula, outcome, new TimeIntervals(keys.Times, outcome, formula));
     }
 
-    public void SelectOutcome(FormulaModel model, Selection selection) => model.Form.AddTo(selection);
+    public void SelectOutcome(FormulaModel model, Selection selection) => model.Spec.AddTo(selection);
 
-    public INoisyFamily CreateNoisy(FormulaModel model) => new NoisyHazards(((Form)model.Form).Grid);
+    public INoisyFamily CreateNoisy(FormulaModel model) => new NoisyHazards(((Spec)model.Spec).Grid);
 
     public string AdviseOnNoise(FormulaModel model) =>
         "Each interval needs many events, so list fewer or earlier times.";
 
-    private sealed class Form(Formula formula, SurvivalOutcome outcome, Intervals intervals) : ModelForm(formula)
+    private sealed class Spec(Formula formula, SurvivalOutcome outcome, TimeIntervals intervals) : ModelSpec(formula)
     {
         public TimeGrid Grid => intervals.Grid;
         public override SurvivalOutcome Survival => outcome;
@@ -58,7 +58,8 @@ internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
             return base.CreateDesign(whole, one => one == interval ? FormulaModel.ListAllLevels(one) : levelsOf(one));
         }
 
-        public override PatientTable Expand(PatientTable rows, Records records, Design design, StandardErrors errors) =>
+        public override PatientTable Expand(
+            PatientTable rows, PatientRecords records, Design design, StandardErrors errors) =>
             intervals.Split(rows, design, errors == StandardErrors.Model ? null : records.Patients);
 
         public override IEnumerable<string> DescribeOutcome()

@@ -13,7 +13,7 @@ namespace FedActors.Statistics.Families;
 internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
 {
     // Pearson's chi-square for each degree of freedom. Above it, the errors are a tenth too small.
-    private const double MostDispersion = 1.25;
+    private const double MaxDispersion = 1.25;
 
     public override string Name => "poisson";
     public override string Title => "a Poisson regression with a log link";
@@ -22,11 +22,11 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
     public override string Ratio => "rate ratio";
     public override string InverseLink => "exp";
 
-    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {
         if (formula.HasRandomIntercept)
-            return new QuadratureForm(this, formula, keys, varianceSlope: _ => 1) { Doubt = DoubtMixed };
-        return new Form(this, formula);
+            return new QuadratureSpec(this, formula, keys, varianceSlope: _ => 1) { Concern = WarnOfMixedModel };
+        return new Spec(this, formula);
     }
 
     public INoisyFamily CreateNoisy(FormulaModel model)
@@ -43,32 +43,32 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
         : "If a row has at most one event, write family = piecewise-exponential instead of an offset.";
 
     // Null unless the counts vary too much.
-    private static string? DescribeDispersion(FinishedFit finished, double freedom)
+    private static string? DescribeDispersion(FinishedFit finished, double degreesOfFreedom)
     {
         var unit = finished.Method.Weights == WeightKind.Frequency ? 1 : finished.Fit.Moments!.MeanWeight;
-        var dispersion = GlmTotals.Read(finished.Fit.Final!).Pearson / unit / freedom;
-        return dispersion > MostDispersion
+        var dispersion = GlmTotals.Read(finished.Fit.Final!).Pearson / unit / degreesOfFreedom;
+        return dispersion > MaxDispersion
             ? $"The counts vary {NumberText.Of(dispersion, 3)} times as much as Poisson's, so the errors are too small."
             : null;
     }
 
-    private static string? DoubtMixed(FinishedFit finished)
+    private static string? WarnOfMixedModel(FinishedFit finished)
     {
-        var freedom = finished.Estimates.ResidualDf - finished.Estimates.HospitalDf;
-        return DescribeDispersion(finished, freedom) is { } doubt
-            ? $"{doubt} A random intercept does not allow for that. For a term that varies within hospitals, a "
+        var degreesOfFreedom = finished.Estimates.ResidualDf - finished.Estimates.HospitalDf;
+        return DescribeDispersion(finished, degreesOfFreedom) is { } concern
+            ? $"{concern} A random intercept does not allow for that. For a term that varies within hospitals, a "
                 + "negative binomial model with own intercepts does."
             : null;
     }
 
-    private sealed class Form(GlmFamily family, Formula formula) : GlmForm(family, formula)
+    private sealed class Spec(GlmFamily family, Formula formula) : GlmSpec(family, formula)
     {
-        public override IEnumerable<string> ListDoubts(FinishedFit finished)
+        public override IEnumerable<string> ListConcerns(FinishedFit finished)
         {
             if (finished.Method.Errors != StandardErrors.Model)
                 yield break;
-            if (DescribeDispersion(finished, finished.Estimates.ResidualDf) is { } doubt)
-                yield return doubt + finished.Advise(("errors", "hc0"), ("family", "negative-binomial"));
+            if (DescribeDispersion(finished, finished.Estimates.ResidualDf) is { } concern)
+                yield return concern + finished.Advise(("errors", "hc0"), ("family", "negative-binomial"));
         }
     }
 }
@@ -94,7 +94,7 @@ internal class PoissonDistribution : Distribution
     public override double Saturate(double outcome) =>
         Compare(outcome, 0) - outcome - SpecialFunctions.GammaLn(outcome + 1);
 
-    public override NullShare ShareNullModel(double outcome, double offset) => new(outcome, Math.Exp(offset));
+    public override NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome, Math.Exp(offset));
 
     /// <summary>y log(y / mean).</summary>
     protected static double Compare(double outcome, double score) =>

@@ -26,13 +26,14 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
     private const double FirstDeviation = 0.5;
 
     // For central differences of the gradient. The columns are scaled.
-    private const double Nudge = 1e-4;
+    private const double Perturbation = 1e-4;
 
-    private const double LeastPivot = 1e-9;
+    private const double MinPivot = 1e-9;
 
     public override int Parameters => Columns + 1;
 
-    public override NullShare ShareNullModel(double outcome, double offset) => Plain.ShareNullModel(outcome, offset);
+    public override NullModelTerm ShareNullModel(double outcome, double offset) =>
+        Plain.ShareNullModel(outcome, offset);
 
     public override bool CanFit(double outcomeMean) => Plain.CanFit(outcomeMean);
 
@@ -52,16 +53,18 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
         var nodes = ListNodes();
-        var hessian = new double[PackedUpper.Length(Parameters)];
+        var hessian = new double[PackedSymmetricMatrix.Length(Parameters)];
         if (rows.Rows == 0)
             return new Derivatives(0, 0, new double[Parameters], hessian);
         double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, point.AsSpan(0, Columns)))];
         var outcomes = rows.Labels.ToArray();
         for (var k = 0; k < Parameters; k++)
         {
-            var change = Integrate(k, Nudge).Slopes.Zip(Integrate(k, -Nudge).Slopes, (up, down) => up - down);
+            var change = Integrate(k, Perturbation)
+                .Slopes.Zip(Integrate(k, -Perturbation).Slopes, (up, down) => up - down);
             foreach (var (j, value) in Project(rows, [.. change]).Index())
-                hessian[PackedUpper.Locate(Parameters, j, k)] += value / (j == k ? 2 * Nudge : 4 * Nudge);
+                hessian[PackedSymmetricMatrix.Locate(Parameters, j, k)] += value / (j == k
+                    ? 2 * Perturbation : 4 * Perturbation);
         }
         var (loss, slopes) = Integrate(Columns, 0);
         var saturated = outcomes.Sum(Plain.Distribution.Saturate);
@@ -79,13 +82,13 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
     // The loss is convex in the slopes, but not in the deviation. That then moves by half its size, or a little.
     public override Derivatives Stabilise(Derivatives totals, double[] point)
     {
-        if (new Cholesky(totals.ReadCurvature, Enumerable.Range(0, Parameters), LeastPivot).Kept.Contains(Columns))
+        if (new Cholesky(totals.ReadCurvature, Enumerable.Range(0, Parameters), MinPivot).Kept.Contains(Columns))
             return totals;
         double[] hessian = [.. totals.Hessian];
         for (var k = 0; k < Columns; k++)
-            hessian[PackedUpper.Locate(Parameters, k, Columns)] = 0;
+            hessian[PackedSymmetricMatrix.Locate(Parameters, k, Columns)] = 0;
         var step = Math.Max(Math.Abs(point[^1]) / 2, FirstDeviation / 100);
-        hessian[^1] = Math.Max(Math.Abs(totals.Gradient[^1]) / step, LeastPivot);
+        hessian[^1] = Math.Max(Math.Abs(totals.Gradient[^1]) / step, MinPivot);
         return totals with { Hessian = hessian };
     }
 
@@ -119,7 +122,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
     private sealed class Hospital(Quadrature model, double[] outcomes, double[] scores, double deviation)
     {
-        private const int MostSteps = 200;
+        private const int MaxSteps = 200;
         private const double Tolerance = 1e-12;
 
         public Integral Integrate(Node[] nodes)
@@ -165,7 +168,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         {
             var mode = 0.0;
             var longest = 1 / Math.Abs(deviation);
-            for (var k = 0; k < MostSteps; k++)
+            for (var k = 0; k < MaxSteps; k++)
             {
                 var slice = Evaluate(mode);
                 var step = (deviation * slice.Residuals.Sum() + mode) / (1

@@ -10,7 +10,7 @@ using FedActors.Tables.Groups;
 namespace FedActors.Statistics.Families;
 
 /// <summary>The term <c>(1 | hospital)</c>. See Mixed.md.</summary>
-internal abstract class RandomIntercept : GlmForm
+internal abstract class RandomIntercept : GlmSpec
 {
     // In the unit of the linear predictor, or of the errors.
     private const double Boundary = 1e-4;
@@ -31,12 +31,12 @@ internal abstract class RandomIntercept : GlmForm
 
     public override IEnumerable<IAnalysis> ListPartsBefore(FormulaFit main)
     {
-        var limits = new Disclosure(MostRounds: 0)
+        var limits = new AnalysisLimits(MaxRounds: 0)
         {
             Work = ["estimates how the hospitals differ, which can reveal each one's means"],
             ShowsHospitals = true,
         };
-        return [new Publication(limits, (_, result) => result)];
+        return [new PublicationStage(limits, (_, result) => result)];
     }
 
     public override IEnumerable<string> Describe(Design design) =>
@@ -60,7 +60,7 @@ internal abstract class RandomIntercept : GlmForm
 
 /// <summary>A linear model with a random intercept. <see cref="VarianceSearch"/> follows its plain fit.</summary>
 /// <param name="isRestricted">Whether it uses REML.</param>
-internal sealed class LinearMixedForm(GlmFamily family, Formula formula, bool isRestricted)
+internal sealed class LinearMixedSpec(GlmFamily family, Formula formula, bool isRestricted)
     : RandomIntercept(family, formula)
 {
     public override string Criterion => "generalised least squares";
@@ -95,18 +95,19 @@ internal sealed class LinearMixedForm(GlmFamily family, Formula formula, bool is
 /// <summary>A model with a canonical link and a random intercept. Its likelihood is a <see cref="Quadrature"/>.
 /// </summary>
 /// <param name="varianceSlope">The derivative of the variance by the mean.</param>
-internal sealed class QuadratureForm(
+internal sealed class QuadratureSpec(
     GlmFamily family, Formula formula, FamilyKeys keys, Func<double, double> varianceSlope)
     : RandomIntercept(family, formula)
 {
     /// <summary>The family's own check of a fit. It gives a sentence, or null.</summary>
-    public Func<FinishedFit, string?> Doubt { get; init; } = _ => null;
+    public Func<FinishedFit, string?> Concern { get; init; } = _ => null;
 
     protected override ModelOptions OwnOptions => ModelOptions.Quadrature;
 
     private int Points => keys.Nagq;
 
-    public override IEnumerable<string> ListDoubts(FinishedFit finished) => Doubt(finished) is { } doubt ? [doubt] : [];
+    public override IEnumerable<string> ListConcerns(FinishedFit finished) =>
+        Concern(finished) is { } concern ? [concern] : [];
 
     public override Likelihood CreateLikelihood(Design design) =>
         new Quadrature(new GlmLikelihood(Distribution, design.Columns.Length, Intercept), varianceSlope, Points);

@@ -12,13 +12,13 @@ namespace FedActors.Statistics.Families;
 public sealed record FamilyKeys
 {
     /// <summary>The points of a quadrature, unless the job gives <c>nAGQ</c>.</summary>
-    public const int UsualPoints = 11;
+    public const int DefaultPoints = 11;
 
     public ImmutableArray<double> Times { get; init; } = [];
     public string? Etype { get; init; }
     public bool IsBreslow { get; init; }
     public bool Firth { get; init; }
-    public int Nagq { get; init; } = UsualPoints;
+    public int Nagq { get; init; } = DefaultPoints;
     public bool Reml { get; init; } = true;
 }
 
@@ -37,14 +37,15 @@ public abstract class RegressionFamily
 
     /// <summary>The family for one formula.</summary>
     /// <exception cref="FaultException">FA-1070: the outcome does not suit the family.</exception>
-    public abstract ModelForm Bind(Formula formula, FamilyKeys keys);
+    public abstract ModelSpec Bind(Formula formula, FamilyKeys keys);
 
-    /// <summary>The fault of a job with noise, unless the family is an <see cref="IProvenWithNoise"/>.</summary>
+    /// <summary>The fault of a job with differential privacy, unless the family is an
+    /// <see cref="IProvenWithNoise"/>.</summary>
     public virtual FaultException RefuseNoise() => NoiseFaults.RefuseUnproven(
         "family", $"the family {Name}", "Make the outcome yes or no, and write family = binomial.");
 }
 
-/// <summary>A family whose fit with noise has a proof. See NoisyFits.md.</summary>
+/// <summary>A family whose fit with differential privacy has a proof. See NoisyFits.md.</summary>
 public interface IProvenWithNoise
 {
     /// <summary>Adds the values and rules of the outcome. No rule may end the job.</summary>

@@ -23,10 +23,10 @@ internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
         var point = fit.Search!.Propose();
         var distribution = new NegativeBinomialDistribution(Math.Exp(point[^1]));
         var gradient = new double[Parameters];
-        var hessian = new double[PackedUpper.Length(Parameters)];
+        var hessian = new double[PackedSymmetricMatrix.Length(Parameters)];
         var lastColumn = new double[Parameters];
         var inputs = new double[Parameters];
-        var loss = distribution.Theta < NegativeBinomialLikelihood.LargestTheta ? 0 : double.NaN;
+        var loss = distribution.Theta < NegativeBinomialLikelihood.MaxTheta ? 0 : double.NaN;
         var squares = 0.0;
         rows = method.Prepare(rows, fit, point);
         for (var row = 0; row < rows.Rows; row++)
@@ -68,6 +68,6 @@ internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
     private void SetLastColumn(double[] hessian, double[] column)
     {
         for (var k = 0; k < Parameters; k++)
-            hessian[PackedUpper.Locate(Parameters, k, method.Columns)] = column[k];
+            hessian[PackedSymmetricMatrix.Locate(Parameters, k, method.Columns)] = column[k];
     }
 }

@@ -25,15 +25,15 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
     // For log(ratio). The lowest ratio counts as 0.
     private const double Lowest = -24, Highest = 24;
 
-    public Disclosure Limits { get; } = new(Zooms + 1) { Sums = [FitQuestion.Sums] };
+    public AnalysisLimits Limits { get; } = new(Zooms + 1) { Sums = [FitQuestion.Sums] };
 
-    public VectorLengths Longest =>
-        VectorLengths.OfReals((long)Points * Profile.Measure(main.Model.WidestMethod.Columns));
+    public MaxVectorLengths MaxVectorLengths =>
+        MaxVectorLengths.OfReals((long)Points * Profile.Measure(main.Model.WidestMethod.Columns));
 
     /// <summary>The variance of the intercepts over that of the errors, and the log-likelihood.</summary>
-    public static Found? Read(State state) => state.Find<Found>();
+    public static Found? Read(AnalysisState state) => state.Find<Found>();
 
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
         var fit = main.Fitting.Read(state);
         if (Read(state) is not null || fit.Search!.Status != FitStatus.Converged)
@@ -41,18 +41,19 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         var input = main.CreateInput(state);
         var ratios = Array.ConvertAll(ListPlaces(state), ToRatio);
         var question =
-            TableQuestion.AskForReals(ratios.Length * Profile.Measure(input.Method.Columns), async (patients, stop) =>
+            TableQuestion.AskForReals(
+                ratios.Length * Profile.Measure(input.Method.Columns), async (patients, cancellationToken) =>
         {
-            var rows = input.Method.Prepare(await input.Read(patients, stop), fit, fit.Search.Point);
+            var rows = input.Method.Prepare(await input.Read(patients, cancellationToken), fit, fit.Search.Point);
             return Profile.Sum(rows, fit.Search.Point, ratios);
         });
         return new SumStep("variance", main.Job, question);
     }
 
-    public State Update(State state, OpenSum sum)
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var fit = main.Fitting.Read(state);
-        var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
         var places = ListPlaces(state);
         var profiles = totals.Chunk(totals.Length / places.Length).Select(one => new Profile(one, fit, isRestricted))
             .ToList();
@@ -61,11 +62,11 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         return main.Fitting.Keep(state, last.Replace()).With(new Found(ToRatio(places[0]), -last.Deviance / 2));
     }
 
-    public JobResult Finish(State state, JobResult result) => result;
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
 
     private static double ToRatio(double place) => place == Lowest ? 0 : PortableMath.Exp(place);
 
-    private static double[] ListPlaces(State state)
+    private static double[] ListPlaces(AnalysisState state)
     {
         var (low, high) = state.Find<Bracket>() ?? new Bracket(Lowest, Highest);
         return low == high
@@ -102,7 +103,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         private readonly double[] _products;                                    // Z' V⁻¹ Z
         private readonly double[] _change;                                      // of the coefficients
         private readonly double _squares;
-        private readonly double _freedom;
+        private readonly double _degreesOfFreedom;
         private readonly int _rank;
 
         public Profile(double[] totals, Fit fit, bool isRestricted)
@@ -110,25 +111,29 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
             _fit = fit;
             _columns = fit.Search!.Point.Length;
             _rows = fit.Final!.Derivatives.Rows;
-            var triangle = PackedUpper.Length(_columns + 1);
+            var triangle = PackedSymmetricMatrix.Length(_columns + 1);
             _products = totals[2..(2 + triangle)];
             var falls = totals[(2 + triangle)..];                               // minus their slopes
 
             var information =
                 new Cholesky(Read, Enumerable.Range(0, _columns).Except(fit.Search.Aliased), tolerance: 0);
             _rank = information.Kept.Count;
-            _freedom = isRestricted ? _rows - _rank : _rows;
+            _degreesOfFreedom = isRestricted ? _rows - _rank : _rows;
             _change = information.Solve([.. Enumerable.Range(0, _columns).Select(k => Read(k, _columns))]);
             double[] residual = [.. _change.Select(change => -change), 1];
-            _squares = Math.Max(EightLanes.Dot(residual, OuterProducts.Multiply(_products, residual)), double.Epsilon);
-            Deviance = totals[0] + _freedom * (1 + PortableMath.Log(2 * Math.PI * _squares / _freedom));
-            Slope = totals[1] - _freedom * EightLanes.Dot(residual, OuterProducts.Multiply(falls, residual)) / _squares;
+            _squares =
+                Math.Max(DeterministicSum.Dot(residual, OuterProducts.Multiply(_products, residual)), double.Epsilon);
+            Deviance = totals[0]
+                + _degreesOfFreedom * (1 + PortableMath.Log(2 * Math.PI * _squares / _degreesOfFreedom));
+            Slope = totals[1] - _degreesOfFreedom * DeterministicSum.Dot(
+                residual, OuterProducts.Multiply(falls, residual)) / _squares;
             if (!isRestricted)
                 return;
             Deviance += information.LogDeterminant
                 + 2 * information.Kept.Sum(k => PortableMath.Log(fit.Moments!.Scales[k]));
             Slope -= information.Kept.Sum(k =>
-                information.Solve([.. _change.Select((_, j) => falls[PackedUpper.Locate(_columns + 1, j, k)])])[k]);
+                information.Solve(
+                    [.. _change.Select((_, j) => falls[PackedSymmetricMatrix.Locate(_columns + 1, j, k)])])[k]);
         }
 
         /// <summary>Minus twice the log-likelihood, at the best coefficients and variance of errors.</summary>
@@ -138,7 +143,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         public double Slope { get; }
 
         /// <summary>The numbers of one ratio.</summary>
-        public static int Measure(int columns) => 2 + 2 * PackedUpper.Length(columns + 1);
+        public static int Measure(int columns) => 2 + 2 * PackedSymmetricMatrix.Length(columns + 1);
 
         /// <summary>One hospital's part, ratio after ratio. </summary>
         public static double[] Sum(PatientTable rows, double[] point, double[] ratios)
@@ -168,7 +173,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
             var hessian = Enumerable.Range(0, _columns)
                 .SelectMany(i => Enumerable.Range(i, _columns - i).Select(j => Read(i, j)));
             var sums = new Derivatives(
-                _rows, _squares / 2 * (_rows - _rank) / _freedom, new double[_columns], [.. hessian]);
+                _rows, _squares / 2 * (_rows - _rank) / _degreesOfFreedom, new double[_columns], [.. hessian]);
             double[] point = [.. _fit.Search!.Point.Zip(_change, (plain, change) => plain + change)];
             return _fit with
             {
@@ -177,6 +182,6 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
             };
         }
 
-        private double Read(int i, int j) => _products[PackedUpper.Locate(_columns + 1, i, j)];
+        private double Read(int i, int j) => _products[PackedSymmetricMatrix.Locate(_columns + 1, i, j)];
     }
 }

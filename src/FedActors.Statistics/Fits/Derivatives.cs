@@ -7,7 +7,7 @@ namespace FedActors.Statistics.Fits;
 public sealed record Derivatives(double Rows, double Loss, double[] Gradient, double[] Hessian)
 {
     /// <summary>A model with more parameters is wide: its Hessian would take more than 7 MB in each answer.</summary>
-    public const int MostForHessian = 500;
+    public const int MaxForHessian = 500;
 
     /// <summary>The length of <see cref="ToNumbers"/>.</summary>
     public static int Measure(int parameters) => 2 + parameters + MeasureHessian(parameters);
@@ -24,9 +24,9 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
 
     /// <summary>One element of the Hessian. A wide model has only those with equal indices.</summary>
     public double ReadCurvature(int row, int column) =>
-        Hessian[Gradient.Length > MostForHessian ? row : PackedUpper.Locate(Gradient.Length, row, column)];
+        Hessian[Gradient.Length > MaxForHessian ? row : PackedSymmetricMatrix.Locate(Gradient.Length, row, column)];
 
     /// <summary>The length of <see cref="Hessian"/>.</summary>
     public static int MeasureHessian(int parameters) =>
-        parameters > MostForHessian ? parameters : PackedUpper.Length(parameters);
+        parameters > MaxForHessian ? parameters : PackedSymmetricMatrix.Length(parameters);
 }

@@ -39,5 +39,5 @@ public abstract class Distribution
     public virtual double Saturate(double outcome) => 0;
 
     /// <inheritdoc cref="Likelihood.ShareNullModel"/>
-    public virtual NullShare ShareNullModel(double outcome, double offset) => new(outcome, Exposure: 1);
+    public virtual NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome, Exposure: 1);
 }

@@ -18,7 +18,7 @@ public sealed class Estimates
     private const double Reached = 0.01, TooFarForIntervals = 1;
 
     // A smaller share in an aliased column is a rounding error.
-    private const double SmallestShare = 1e-6;
+    private const double MinShare = 1e-6;
 
     private readonly Objective _objective;
     private readonly Contrast[] _terms;
@@ -41,7 +41,7 @@ public sealed class Estimates
 
     public FitMethod Method { get; }
     public Fit Fit { get; }
-    public Search Search => Fit.Search!;
+    public MinimiserState Search => Fit.Search!;
 
     /// <summary>Null if nothing has shown it, or the opposite.</summary>
     public bool? Converged { get; }
@@ -59,7 +59,7 @@ public sealed class Estimates
     {
         get
         {
-            if (_covariance is null || Freedom < 1)
+            if (_covariance is null || DegreesOfFreedom < 1)
                 return false;
             if (Search.Status != FitStatus.Given)
                 return true;
@@ -87,7 +87,7 @@ public sealed class Estimates
     public double LogLikelihood => Method.Likelihood.ComputeMaximum(Fit.Final!, Observations);
 
     /// <summary>The degrees of freedom of Student's t; null for the normal distribution.</summary>
-    public double? Freedom
+    public double? DegreesOfFreedom
     {
         get
         {
@@ -107,12 +107,12 @@ public sealed class Estimates
     private int Intercepts =>
         Method.Likelihood.Intercept == InterceptKind.None && EstimatedOfHospitals.Contains(0) ? 0 : 1;
 
-    /// <summary>The <see cref="Freedom"/> of a sum or a test of these coefficients. A mixed model counts hospitals for
-    /// a column that varies within none, as R's nlme does.</summary>
-    public double? CountFreedom(IEnumerable<int> columns)
+    /// <summary>The <see cref="DegreesOfFreedom"/> of a sum or a test of these coefficients. A mixed model counts
+    /// hospitals for a column that varies within none, as R's nlme does.</summary>
+    public double? CountDegreesOfFreedom(IEnumerable<int> columns)
     {
-        if (!Method.IsMixed || Freedom is null)
-            return Freedom;
+        if (!Method.IsMixed || DegreesOfFreedom is null)
+            return DegreesOfFreedom;
         return columns.Intersect(EstimatedOfHospitals).Any() ? HospitalDf : ResidualDf - HospitalDf;
     }
 
@@ -158,21 +158,21 @@ public sealed class Estimates
 
     /// <summary>Whether a sum of the parameters is the same, whichever of the aliased columns the fit leaves out.
     /// </summary>
-    /// <param name="factors">One for each parameter, of about the size 1.</param>
-    public bool IsEstimable(double[] factors) => Array.TrueForAll(Search.Aliased, aliased =>
+    /// <param name="contrast">One for each parameter, of about the size 1.</param>
+    public bool IsEstimable(double[] contrast) => Array.TrueForAll(Search.Aliased, aliased =>
     {
         var sums = Fit.Final!.Derivatives;
-        var shares = SolveInformation([.. factors.Select((_, k) => sums.ReadCurvature(k, aliased))]);
-        return Math.Abs(EightLanes.Dot(shares, factors) - factors[aliased]) < SmallestShare;
+        var shares = SolveInformation([.. contrast.Select((_, k) => sums.ReadCurvature(k, aliased))]);
+        return Math.Abs(DeterministicSum.Dot(shares, contrast) - contrast[aliased]) < MinShare;
     });
 
     /// <summary>The inverse of the Hessian, times a vector.</summary>
     public double[] SolveInformation(double[] vector) => _covariance!.Hessian.Solve(vector);
 
     /// <summary>The variance of a sum of the parameters.</summary>
-    public double ReadVariance(double[] factors)
+    public double ReadVariance(double[] contrast)
     {
-        var sum = new Contrast([.. factors.Select((factor, k) => new Contrast.Part(k, factor))]);
+        var sum = new Contrast([.. contrast.Select((factor, k) => new Contrast.Part(k, factor))]);
         return sum.Apply(_covariance!.Relate(sum));
     }
 
@@ -180,7 +180,7 @@ public sealed class Estimates
     public Coefficients ToCoefficients() => new(
         [.. _terms.Select((_, k) => Exists(k) ? Read(k) : double.NaN)],
         (i, j) => HasError(i) && HasError(j) ? ReadCovariance(i, j) : double.NaN,
-        factors => CountFreedom(Enumerable.Range(0, factors.Length).Where(k => factors[k] != 0)));
+        contrast => CountDegreesOfFreedom(Enumerable.Range(0, contrast.Length).Where(k => contrast[k] != 0)));
 
     /// <summary>The value; 0 for an aliased column.</summary>
     public double Read(int column) => _terms[column].Apply(Search.Point);
@@ -195,7 +195,7 @@ public sealed class Estimates
         var error = HasError(column) ? Math.Sqrt(ReadCovariance(column, column)) : double.NaN;
         if (error is not (> 0 and < double.PositiveInfinity))
             return new JobResult.Term(name, Read(column), null, null, null, null);
-        var term = Significance.Describe(name, Read(column), error, CountFreedom([column]));
+        var term = Significance.Describe(name, Read(column), error, CountDegreesOfFreedom([column]));
         var isBiased = IsPenalised || (Search.Status == FitStatus.Given && !IsConverged);
         return isBiased ? term with { P = null } : term;
     }
@@ -211,12 +211,12 @@ public sealed class Estimates
         // With few clusters, a robust covariance can be singular.
         if (test.Df < kept.Length)
             return new ResultTest(name, double.NaN, kept.Length, double.NaN);
-        return CountFreedom(kept) is { } freedom
-            ? Significance.TestF(name, test.Statistic / test.Df, test.Df, freedom)
+        return CountDegreesOfFreedom(kept) is { } degreesOfFreedom
+            ? Significance.TestF(name, test.Statistic / test.Df, test.Df, degreesOfFreedom)
             : test;
     }
 
-    private bool HasError(int column) => HasErrors && Exists(column) && CountFreedom([column]) is not < 1;
+    private bool HasError(int column) => HasErrors && Exists(column) && CountDegreesOfFreedom([column]) is not < 1;
 
     private bool? CheckConvergence()
     {

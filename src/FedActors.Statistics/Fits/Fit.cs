@@ -16,7 +16,7 @@ public sealed record Fit(FitStage Stage)
     public RowCounts? Counts { get; init; }
 
     /// <summary>Its parameters belong to the scaled columns.</summary>
-    public Search? Search { get; init; }
+    public MinimiserState? Search { get; init; }
 
     /// <summary>The sums at the start, if the likelihood keeps them.</summary>
     public Derivatives? First { get; init; }

@@ -45,7 +45,7 @@ public sealed record ColumnScales(double[] Centres, double[] Scales)
 public sealed record FitMethod(Likelihood Likelihood)
 {
     /// <summary>The most sums of one search for a minimum.</summary>
-    public int MostInSearch { get; init; } = 60;
+    public int MaxInSearch { get; init; } = 60;
 
     /// <summary>The strength of the ridge penalty on each scaled column but the intercept.</summary>
     public double L2 { get; init; }
@@ -69,7 +69,7 @@ public sealed record FitMethod(Likelihood Likelihood)
     /// <summary>Whether the first column is the intercept.</summary>
     public bool HasIntercept => Likelihood.Intercept == InterceptKind.FirstColumn;
 
-    public int MostSums => 1 + Likelihood.CountMostSums(MostInSearch);
+    public int MaxSums => 1 + Likelihood.CountMaxSums(MaxInSearch);
     public Objective Objective => new(Parameters, Likelihood.Shape, CreatePenalty());
 
     /// <summary>The kind of errors for the rows that the fit has counted. Never automatic.</summary>
@@ -81,10 +81,10 @@ public sealed record FitMethod(Likelihood Likelihood)
     }
 
     /// <summary>The largest <see cref="IFitStep.Length"/> of a fit, whatever its sums are.</summary>
-    public int MeasureLongest()
+    public int MeasureMaxLengths()
     {
         var clustered = new Fit(FitStage.Errors) { Counts = new RowCounts(Patients: 1, Overlapping: 1, Recurring: 0) };
-        var errors = new ErrorsStep(this, clustered);
+        var errors = new CovarianceStep(this, clustered);
         return Math.Max(errors.Length, Math.Max(Likelihood.MeasureSearch(), new MomentsStep(this).Length));
     }
 
@@ -93,7 +93,7 @@ public sealed record FitMethod(Likelihood Likelihood)
     {
         FitStage.Moments => new MomentsStep(this),
         FitStage.Search => Likelihood.PlanSearch(this, fit),
-        FitStage.Errors => new ErrorsStep(this, fit),
+        FitStage.Errors => new CovarianceStep(this, fit),
         _ => null,
     };
 
@@ -113,7 +113,7 @@ public sealed record FitMethod(Likelihood Likelihood)
 
     /// <summary>A hospital's rows in the scale of the fit, and with the hospital's own intercept if it has one.
     /// Every sum at a point gets its rows here, so none can pass the <see cref="Tripwire"/> by.</summary>
-    /// <exception cref="SteeredFitException">The rows contradict the point.</exception>
+    /// <exception cref="ManipulatedFitException">The rows contradict the point.</exception>
     public PatientTable Prepare(PatientTable rows, Fit fit, double[] point)
     {
         var scaled = Scaled is null ? rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales) : rows;
@@ -131,17 +131,17 @@ public sealed record FitMethod(Likelihood Likelihood)
     /// <param name="sums">Null if a number was too large.</param>
     public Fit Advance(Fit fit, Derivatives? sums)
     {
-        var minimiser = new Minimiser(Objective with { Parameters = fit.Search!.Point.Length }, MostInSearch);
+        var minimiser = new Minimiser(Objective with { Parameters = fit.Search!.Point.Length }, MaxInSearch);
 
         // The search measures its steps in standard errors. Those must not depend on the unit of the weights.
-        var search = minimiser.Advance(fit.Search, sums?.Multiply(1 / fit.Moments!.MeanWeight));
-        var stage = search.Status switch
+        var minimiserState = minimiser.Advance(fit.Search, sums?.Multiply(1 / fit.Moments!.MeanWeight));
+        var stage = minimiserState.Status switch
         {
             FitStatus.Running => FitStage.Search,
             FitStatus.Unfinished => FitStage.Finished,
             _ => FitStage.Errors,
         };
-        return fit with { Stage = stage, Search = search, Pending = null };
+        return fit with { Stage = stage, Search = minimiserState, Pending = null };
     }
 
     private Ridge CreatePenalty()

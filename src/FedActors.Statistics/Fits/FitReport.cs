@@ -60,7 +60,7 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
         if (estimates.Converged is null)
             yield return "Nothing has shown that the model is the best fit, so the coefficients have no intervals.";
         else if (Method.Objective.IsWide)
-            yield return $"A model with more than {Derivatives.MostForHessian} parameters has no standard errors.";
+            yield return $"A model with more than {Derivatives.MaxForHessian} parameters has no standard errors.";
         if (!estimates.HasErrors)
             yield break;
         yield return Method.ChooseErrors(estimates.Fit) switch
@@ -118,7 +118,7 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
                 ListTerms(restrained.Contains));
         if (Method.Objective.IsWide && !estimates.IsPenalised)
             result = result.Warn(RegressionFaults.TooWideToCheck,
-                $"The model has more than {Derivatives.MostForHessian} parameters and no penalty. Nothing has checked "
+                $"The model has more than {Derivatives.MaxForHessian} parameters and no penalty. Nothing has checked "
                 + "whether several inputs together repeat another one or predict the outcome perfectly. Use fewer "
                 + $"inputs, or set {remedies.PenaltyKey} above 0.");
         return result;
@@ -135,7 +135,7 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
             + consequence;
     }
 
-    private string Name(Func<int, bool> isMeant) => ShortList.Quote(ListTerms(isMeant));
+    private string Name(Func<int, bool> isMeant) => TruncatedList.Quote(ListTerms(isMeant));
 
     private IEnumerable<string> ListTerms(Func<int, bool> isMeant) => names.Where((_, column) => isMeant(column));
 }

@@ -61,14 +61,14 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     }
 
     public override PatientTable Profile(PatientTable rows, double[] point) =>
-        Intercept == InterceptKind.EachHospital ? OwnIntercept.Absorb(this, rows, point) : rows;
+        Intercept == InterceptKind.EachHospital ? HospitalIntercept.Absorb(this, rows, point) : rows;
 
     public override Likelihood Stratify() => this with { Intercept = InterceptKind.EachHospital };
 
     public override double CountProfiled(FinalSums final) =>
         Intercept == InterceptKind.EachHospital ? GlmTotals.Read(final).Hospitals : 0;
 
-    public override NullShare ShareNullModel(double outcome, double offset) =>
+    public override NullModelTerm ShareNullModel(double outcome, double offset) =>
         Distribution.ShareNullModel(outcome, offset);
 
     public override bool CanFit(double outcomeMean) => double.IsFinite(Distribution.Link(outcomeMean));

@@ -14,26 +14,26 @@ internal static class Lbfgs
     private const int Memory = 10;
 
     /// <summary>The history after the search's step has led to this gradient.</summary>
-    public static Secant[] Remember(Search search, double[] gradient)
+    public static Secant[] Remember(MinimiserState minimiser, double[] gradient)
     {
-        if (search.Gradient.Length == 0)
+        if (minimiser.Gradient.Length == 0)
             return [];
-        double[] change = [.. gradient.Zip(search.Gradient, (now, before) => now - before)];
+        double[] change = [.. gradient.Zip(minimiser.Gradient, (now, before) => now - before)];
         // The loss is convex, so only rounding can hide the curvature along a step.
-        if (EightLanes.Dot(search.Step, change) <= 0)
-            return search.History;
-        return [.. search.History.TakeLast(Memory - 1), new Secant(search.Step, change)];
+        if (DeterministicSum.Dot(minimiser.Step, change) <= 0)
+            return minimiser.History;
+        return [.. minimiser.History.TakeLast(Memory - 1), new Secant(minimiser.Step, change)];
     }
 
     /// <param name="inverse">1 divided by the diagonal of the Hessian; 0 for a parameter that must not move.</param>
     public static double[] ChooseStep(Secant[] history, double[] gradient, double[] inverse)
     {
         var step = Array.ConvertAll(gradient, slope => -slope);
-        var curvatures = Array.ConvertAll(history, secant => EightLanes.Dot(secant.Step, secant.Change));
+        var curvatures = Array.ConvertAll(history, secant => DeterministicSum.Dot(secant.Step, secant.Change));
         var shares = new double[history.Length];
         for (var k = history.Length - 1; k >= 0; k--)
         {
-            shares[k] = EightLanes.Dot(history[k].Step, step) / curvatures[k];
+            shares[k] = DeterministicSum.Dot(history[k].Step, step) / curvatures[k];
             TensorPrimitives.FusedMultiplyAdd(history[k].Change, -shares[k], step, step);
         }
         TensorPrimitives.Multiply<double>(step, inverse, step);
@@ -44,7 +44,7 @@ internal static class Lbfgs
         }
         for (var k = 0; k < history.Length; k++)
         {
-            var excess = EightLanes.Dot(history[k].Change, step) / curvatures[k];
+            var excess = DeterministicSum.Dot(history[k].Change, step) / curvatures[k];
             TensorPrimitives.FusedMultiplyAdd(history[k].Step, shares[k] - excess, step, step);
         }
         return step;

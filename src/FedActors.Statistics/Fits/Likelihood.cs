@@ -18,7 +18,7 @@ public enum InterceptKind
 
 /// <summary>A row's part in the model without terms. The totals' ratio is that model's mean at an offset of 0.
 /// </summary>
-public readonly record struct NullShare(double Observed, double Exposure);
+public readonly record struct NullModelTerm(double Observed, double Exposure);
 
 /// <summary>
 /// The one interface between a model and its exact fit. The loss is minus the log-likelihood, and is a sum over
@@ -71,7 +71,7 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual double CountProfiled(FinalSums final) => 0;
 
     /// <summary>Runs at a hospital, for the first sum.</summary>
-    public virtual NullShare ShareNullModel(double outcome, double offset) => new(outcome, Exposure: 1);
+    public virtual NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome, Exposure: 1);
 
     /// <summary>Whether outcomes with this mean can have a finite fit.</summary>
     public virtual bool CanFit(double outcomeMean) => outcomeMean != 0;
@@ -89,7 +89,7 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     public virtual Fit Continue(Fit finished) => finished;
 
     /// <summary>The most sums of a fit after its first one.</summary>
-    public virtual int CountMostSums(int mostInSearch) => mostInSearch + 1;
+    public virtual int CountMaxSums(int maxInSearch) => maxInSearch + 1;
 
     /// <summary>The most numbers in a sum of <see cref="PlanSearch"/>.</summary>
     public virtual int MeasureSearch() => RowCounts.Length + Derivatives.Measure(Parameters);

@@ -5,7 +5,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Fits;
 
-/// <summary>The finding that scales the columns of a fit. Only the fit sees the scaled columns.</summary>
+/// <summary>The state part that scales the columns of a fit. Only the fit sees the scaled columns.</summary>
 /// <param name="NullMean">The expected outcome in a model of an intercept, at an offset of 0. Some likelihoods
 /// ignore the offsets here.</param>
 public sealed record ColumnMoments(double[] Centres, double[] Scales, double MeanWeight, double NullMean)
@@ -37,10 +37,10 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
     private const int ColumnsAt = 7;
 
     // A smaller share of the mean square is a rounding error.
-    private const double LeastVariance = 1e-15;
+    private const double MinVariance = 1e-15;
 
     // The same for a column that has one value at each hospital.
-    private const double LeastDifference = 1e-10;
+    private const double MinDifference = 1e-10;
 
     public int Length => OthersAt + (KeepsIndicators ? method.Columns : 0);
 
@@ -82,7 +82,7 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
     {
         if (totals is null)
             throw Minimiser.RefuseScale("large");
-        if (!(totals[ExposureAt] > WideNumbers.SmallestExact))
+        if (!(totals[ExposureAt] > MultiWordEncoding.MinExact))
             throw Minimiser.RefuseScale("small");
         var rows = totals[RowsAt];
         var means = new double[method.Columns + 1];
@@ -105,9 +105,10 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
             OutcomeDeviation = ChooseScale(means[^1], squares[^1]),
             Hospitals = (int)totals[HospitalsAt],
             OfHospitals = [.. Enumerable.Range(0, method.Columns).Where(k =>
-                totals[VaryingAt + k] == 0 && squares[k] - means[k] * means[k] > LeastDifference * squares[k])],
+                totals[VaryingAt + k] == 0 && squares[k] - means[k] * means[k] > MinDifference * squares[k])],
         };
-        return new Fit(FitStage.Search) { Moments = moments, Search = Search.Begin(method.Likelihood.Begin(moments)) };
+        return new Fit(
+            FitStage.Search) { Moments = moments, Search = MinimiserState.Begin(method.Likelihood.Begin(moments)) };
     }
 
     private static void AddPowers(ReadOnlySpan<double> values, Span<double> sums)
@@ -160,7 +161,7 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
 
     private static double ChooseScale(double centre, double meanSquare)
     {
-        var variance = Math.Max(meanSquare - centre * centre, LeastVariance * meanSquare);
+        var variance = Math.Max(meanSquare - centre * centre, MinVariance * meanSquare);
         return variance > 0 ? Math.Sqrt(variance) : 1;
     }
 }

@@ -26,7 +26,7 @@ public sealed record Objective(int Parameters, LossShape Shape, Ridge Penalty)
     private const double PivotTolerance = 1e-13;
 
     /// <summary>Whether hospitals send only the diagonal of the Hessian.</summary>
-    public bool IsWide => Parameters > Derivatives.MostForHessian;
+    public bool IsWide => Parameters > Derivatives.MaxForHessian;
 
     /// <inheritdoc cref="LossShape.Quadratic"/>
     public bool IsQuadratic => Shape == LossShape.Quadratic;
@@ -39,7 +39,7 @@ public sealed record Objective(int Parameters, LossShape Shape, Ridge Penalty)
         sums.ReadCurvature(row, column) + Penalty.Read(row, column);
 
     public double Evaluate(double[] point, Derivatives sums) =>
-        sums.Loss + EightLanes.Dot(point, Penalty.Multiply(point)) / 2;
+        sums.Loss + DeterministicSum.Dot(point, Penalty.Multiply(point)) / 2;
 
     public double[] Differentiate(double[] point, Derivatives sums) =>
         [.. sums.Gradient.Zip(Penalty.Multiply(point), (ofLoss, ofPenalty) => ofLoss + ofPenalty)];

@@ -2,7 +2,7 @@
 //      A hospital finds its own parameters g for the shared ones b alone, and keeps them. Its sums are those of the
 //      profile likelihood. With the Hessian H of the whole model, each derivative by b loses Hbg Hgg⁻¹ times the
 //      derivative by g. The estimates and their errors equal those of a factor "hospital".
-//      OwnIntercept does the same for one linear predictor, with less work.
+//      HospitalIntercept does the same for one linear predictor, with less work.
 //  Source:   Patefield, Sankhya B 1977;39:92.
 
 using FedActors.Core.Numerics;
@@ -14,13 +14,13 @@ namespace FedActors.Statistics.Fits;
 /// <summary>A model with <c>strata(hospital)</c> whose outcome has several classes.</summary>
 public abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, InterceptKind.EachHospital)
 {
-    private const int MostSteps = 200;
+    private const int MaxSteps = 200;
 
     // In log odds.
-    private const double LongestStep = 5;
+    private const double MaxStep = 5;
 
     // A class without patients has an infinite intercept. The search ends where its chance no longer counts.
-    private const double LeastGain = 1e-14;
+    private const double MinGain = 1e-14;
 
     private const double RoundingError = 1e-12;
 
@@ -38,7 +38,7 @@ public abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, Inte
     // With centred columns, one that does not vary here becomes exactly 0.
     public sealed override PatientTable Profile(PatientTable rows, double[] point)
     {
-        var centres = rows.Rows == 0 ? [] : OwnIntercept.Average(rows, [.. Enumerable.Repeat(1.0, rows.Rows)]);
+        var centres = rows.Rows == 0 ? [] : HospitalIntercept.Average(rows, [.. Enumerable.Repeat(1.0, rows.Rows)]);
         var values = new double[rows.Rows * (Columns + 1)];
         for (var row = 0; row < rows.Rows; row++)
         {
@@ -92,7 +92,7 @@ public abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, Inte
     }
 
     private double[] Reduce(double[] derivatives, double[][] shares) =>
-        [.. Shared.Zip(shares, (place, share) => derivatives[place] - EightLanes.Dot(share, derivatives))];
+        [.. Shared.Zip(shares, (index, share) => derivatives[index] - DeterministicSum.Dot(share, derivatives))];
 
     private Cholesky Factorise(Derivatives sums) => new(sums.ReadCurvature, Own, RoundingError);
 
@@ -100,16 +100,16 @@ public abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, Inte
     private Fitted FitOwn(PatientTable rows, double[] point)
     {
         var start = new double[Whole.Parameters];
-        foreach (var (k, place) in Shared.Index())
-            start[place] = point[k];
+        foreach (var (k, index) in Shared.Index())
+            start[index] = point[k];
         var best = new Fitted(start, Whole.Differentiate(rows, start));
         var share = 1.0;
-        for (var k = 0; k < MostSteps && double.IsFinite(best.Sums.Loss); k++)
+        for (var k = 0; k < MaxSteps && double.IsFinite(best.Sums.Loss); k++)
         {
             var step = Factorise(best.Sums).Solve(best.Sums.Gradient);
-            if (!(EightLanes.Dot(step, best.Sums.Gradient) > LeastGain))
+            if (!(DeterministicSum.Dot(step, best.Sums.Gradient) > MinGain))
                 break;
-            var factor = share * Math.Min(1, LongestStep / step.Max(Math.Abs));
+            var factor = share * Math.Min(1, MaxStep / step.Max(Math.Abs));
             double[] moved = [.. best.Point.Zip(step, (value, change) => value - factor * change)];
             var next = new Fitted(moved, Whole.Differentiate(rows, moved));
             var isBetter = next.Sums.Loss <= best.Sums.Loss * (1 + RoundingError);

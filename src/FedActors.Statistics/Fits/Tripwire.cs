@@ -15,11 +15,11 @@ namespace FedActors.Statistics.Fits;
 internal static class Tripwire
 {
     // Of the mean gap. A model that suits the patients stays below about 0.5, however strong it is.
-    private const double LargestMeanGap = 2;
+    private const double MaxMeanGap = 2;
 
     // The widest gaps count only up to a limit. So a mistyped value does no harm, and one pair never trips the wire.
     private const int Outliers = 2;
-    private const double LargestOutlier = 20;
+    private const double MaxOutlier = 20;
 
     // The mean gap of few pairs varies much. So it includes this many more pairs without a gap.
     private const int SparePairs = 10;
@@ -27,7 +27,7 @@ internal static class Tripwire
     /// <summary>For a model with one linear predictor, in which a larger one means a larger outcome or an earlier
     /// event.</summary>
     /// <param name="parameters">As <see cref="PatientTable.Score"/> takes them.</param>
-    /// <exception cref="SteeredFitException">The patients contradict the parameters.</exception>
+    /// <exception cref="ManipulatedFitException">The patients contradict the parameters.</exception>
     public static void Check(PatientTable rows, double[] parameters)
     {
         // The rows of the pairs lie all over the matrix. Reading all rows in their order is faster.
@@ -57,7 +57,7 @@ internal static class Tripwire
 
     private static void Check(PatientTable rows, Func<OutcomePair, double> measureGap)
     {
-        var limit = LargestMeanGap * (rows.Pairs.Count + SparePairs);
+        var limit = MaxMeanGap * (rows.Pairs.Count + SparePairs);
         var gaps = new List<double>();
         foreach (var pair in rows.Pairs)
         {
@@ -70,9 +70,9 @@ internal static class Tripwire
         if (gaps.Sum() < limit / 2)
             return;
         var widestFirst = gaps.OrderDescending().ToList();
-        var ofOutliers = widestFirst.Take(Outliers).Sum(gap => Math.Min(gap, LargestOutlier));
+        var ofOutliers = widestFirst.Take(Outliers).Sum(gap => Math.Min(gap, MaxOutlier));
         var total = ofOutliers + widestFirst.Skip(Outliers).Sum();
         if (total > limit)
-            throw new SteeredFitException();
+            throw new ManipulatedFitException();
     }
 }

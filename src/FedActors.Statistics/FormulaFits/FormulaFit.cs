@@ -10,35 +10,36 @@ namespace FedActors.Statistics.FormulaFits;
 /// <summary>The main fit of a regression, and its rows. Further methods build on it.</summary>
 public sealed class FormulaFit
 {
-    private readonly Func<State, Records, double[]?> _weigh;
+    private readonly Func<AnalysisState, PatientRecords, double[]?> _weigh;
 
     /// <param name="weigh">Gives the weight of each record; null if each counts once.</param>
-    public FormulaFit(JobContext job, FormulaModel model, CountCohort cohort, Func<State, Records, double[]?> weigh)
+    public FormulaFit(JobContext job, FormulaModel model, CohortCountStage cohort,
+        Func<AnalysisState, PatientRecords, double[]?> weigh)
     {
         Job = job;
         Model = model;
         Cohort = cohort;
         _weigh = weigh;
-        Fitting = new FitModel(job, "fit", MostSums, CreateInput) { Widest = model.WidestMethod };
+        Fitting = new ModelFitStage(job, "fit", MaxSums, CreateInput) { Widest = model.WidestMethod };
     }
 
     public JobContext Job { get; }
 
     public FormulaModel Model { get; }
 
-    public CountCohort Cohort { get; }
+    public CohortCountStage Cohort { get; }
 
-    public FitModel Fitting { get; }
+    public ModelFitStage Fitting { get; }
 
-    public int MostSums => Model.WidestMethod.MostSums;
+    public int MaxSums => Model.WidestMethod.MaxSums;
 
-    public Design CreateDesign(State state) => Model.CreateDesign(Cohort.Read(state));
+    public Design CreateDesign(AnalysisState state) => Model.CreateDesign(Cohort.Read(state));
 
-    public FitInput CreateInput(State state) => CreateInput(state, Model);
+    public FitInput CreateInput(AnalysisState state) => CreateInput(state, Model);
 
     /// <summary>Another model for the same rows.</summary>
     /// <param name="narrower">Keeps only some of these rows; null for all.</param>
-    public FitInput CreateInput(State state, FormulaModel model, Selection? narrower = null)
+    public FitInput CreateInput(AnalysisState state, FormulaModel model, Selection? narrower = null)
     {
         var design = model.CreateDesign(Cohort.Read(state));
         return new FitInput(model.CreateMethod(design), (patients, _) =>
@@ -50,8 +51,8 @@ public sealed class FormulaFit
     }
 
     /// <summary>Null if each record counts once.</summary>
-    public double[]? Weigh(State state, Records records) => _weigh(state, records);
+    public double[]? Weigh(AnalysisState state, PatientRecords records) => _weigh(state, records);
 
     /// <summary>After <see cref="Fitting"/>.</summary>
-    public Estimates Estimate(State state) => new(CreateInput(state).Method, Fitting.Read(state));
+    public Estimates Estimate(AnalysisState state) => new(CreateInput(state).Method, Fitting.Read(state));
 }

@@ -13,25 +13,25 @@ namespace FedActors.Statistics.FormulaFits;
 /// <summary>A formula with its family: it turns a hospital's records into the rows of a fit.</summary>
 public sealed class FormulaModel
 {
-    private readonly ConditionalWeakTable<Records, Tabulated> _tables = [];
+    private readonly ConditionalWeakTable<PatientRecords, Tabulated> _tables = [];
 
     /// <exception cref="FaultException">FA-1070: the formula does not suit the family.</exception>
-    public FormulaModel(Formula formula, ModelForm form)
+    public FormulaModel(Formula formula, ModelSpec spec)
     {
         Formula = formula;
-        Form = form;
-        if (!form.Allows(ModelOptions.RandomIntercept))
+        Spec = spec;
+        if (!spec.Allows(ModelOptions.RandomIntercept))
             formula.RequireFixed();
-        if (formula.Strata is [var stratum, ..] && !form.Allows(ModelOptions.Strata))
+        if (formula.Strata is [var stratum, ..] && !spec.Allows(ModelOptions.Strata))
             throw formula.Refuse($"Only a Cox model can be stratified by '{stratum.Name}'.", "Write it as a term.");
-        if (formula.HasHospitalStrata && !form.Allows(ModelOptions.HospitalStrata))
+        if (formula.HasHospitalStrata && !spec.Allows(ModelOptions.HospitalStrata))
             throw formula.Refuse("This family has no strata(hospital).", "Write hospital as a term.");
-        if (!formula.Offsets.IsEmpty && !form.Allows(ModelOptions.Offsets))
+        if (!formula.Offsets.IsEmpty && !spec.Allows(ModelOptions.Offsets))
             throw formula.Refuse("This family has no offset.", "Remove it.");
     }
 
     public Formula Formula { get; }
-    public ModelForm Form { get; }
+    public ModelSpec Spec { get; }
     public StandardErrors Errors { get; init; }
     public WeightKind Weights { get; init; }
 
@@ -40,14 +40,14 @@ public sealed class FormulaModel
 
     public Labels Labels => new(Formula.Binder.Dictionary);
 
-    /// <inheritdoc cref="ModelForm.Outcome"/>
-    public Expression Outcome => Form.Outcome;
+    /// <inheritdoc cref="ModelSpec.Outcome"/>
+    public Expression Outcome => Spec.Outcome;
 
-    /// <inheritdoc cref="ModelForm.Survival"/>
-    public SurvivalOutcome? Survival => Form.Survival;
+    /// <inheritdoc cref="ModelSpec.Survival"/>
+    public SurvivalOutcome? Survival => Spec.Survival;
 
     /// <summary>The most columns, whatever levels the patients have.</summary>
-    public Design WidestDesign => field ??= Form.CreateDesign(Formula, ListAllLevels);
+    public Design WidestDesign => field ??= Spec.CreateDesign(Formula, ListAllLevels);
 
     /// <summary>The method of the <see cref="WidestDesign"/>.</summary>
     public FitMethod WidestMethod => CreateMethod(WidestDesign);
@@ -58,7 +58,7 @@ public sealed class FormulaModel
     /// <summary>The same model with other terms. They have no further variable but those in the job's selection.
     /// </summary>
     public FormulaModel WithTerms(IEnumerable<FormulaTerm> terms) =>
-        new(Formula with { Terms = [.. terms] }, Form) { Errors = Errors, Weights = Weights, L2 = L2 };
+        new(Formula with { Terms = [.. terms] }, Spec) { Errors = Errors, Weights = Weights, L2 = L2 };
 
     /// <summary>In the order of the result.</summary>
     public List<Coefficient> ListCoefficients(Design design)
@@ -66,9 +66,9 @@ public sealed class FormulaModel
         var columns =
             design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term)).ToList();
         var coefficients = new List<Coefficient>();
-        foreach (var coefficient in Form.ListCoefficients(design, columns, Labels))
+        foreach (var coefficient in Spec.ListCoefficients(design, columns, Labels))
         {
-            ReadingBudget.Check();
+            ParsingBudget.Check();
             coefficients.Add(coefficient);
         }
         return coefficients;
@@ -78,9 +78,9 @@ public sealed class FormulaModel
     public JobResult AddNames(JobResult result, Design design)
     {
         var coefficients = ListCoefficients(design);
-        result = result with { Formula = Formula.Text, Ratio = Form.Ratio };
-        result = result.AddLabel(ResultRoles.Outcome, Form.NameOutcome(design, Labels))
-            .AddLabel(ResultRoles.Family, Form.PredictsRisks ? ResultRoles.Risk : "");
+        result = result with { Formula = Formula.Text, Ratio = Spec.Ratio };
+        result = result.AddLabel(ResultRoles.Outcome, Spec.NameOutcome(design, Labels))
+            .AddLabel(ResultRoles.Family, Spec.PredictsRisks ? ResultRoles.Risk : "");
         result = AddLead(result, coefficients);
         result = coefficients.Aggregate(result, (soFar, one) => soFar.AddLabel(one.Name, one.Label));
         result = Formula.Terms.Aggregate(result, (soFar, term) => soFar.AddLabel(term.Name, Labels.Name(term)));
@@ -92,7 +92,7 @@ public sealed class FormulaModel
     /// <param name="levelsOf">The levels of a category that have a place in the design.</param>
     public IEnumerable<string> DescribeTerms(Func<Variable, ImmutableArray<int>> levelsOf)
     {
-        foreach (var sentence in Form.DescribeOutcome())
+        foreach (var sentence in Spec.DescribeOutcome())
             yield return sentence;
         var references = Formula.Variables.Where(one => one.Value.Kind == ValueKind.Category)
             .Select(one => $"{Labels.Name(one.Value)} = {Labels.NameLevel(one.Value, levelsOf(one)[0])}").ToList();
@@ -105,21 +105,21 @@ public sealed class FormulaModel
     /// <summary>Adds the values that the model needs, its rules and its groups.</summary>
     public void AddTo(Selection selection)
     {
-        Form.AddTo(selection);
+        Spec.AddTo(selection);
         selection.Need(Formula);
     }
 
     /// <summary>Whether some coefficients are infinite, and each of these belongs to one hospital.</summary>
     public bool SeparatesOnlyHospitals(Design design, Estimates estimates)
     {
-        var infinite = ListCoefficients(design).Where((_, place) => estimates.IsInfinite(place)).ToList();
+        var infinite = ListCoefficients(design).Where((_, index) => estimates.IsInfinite(index)).ToList();
         return infinite.Count > 0 && infinite.TrueForAll(coefficient => coefficient.Term is { HasHospital: true });
     }
 
     /// <summary>The columns without empty levels.</summary>
-    public Design CreateDesign(CohortCounts counts) => Form.CreateDesign(Formula, counts.ListLevels);
+    public Design CreateDesign(CohortCounts counts) => Spec.CreateDesign(Formula, counts.ListLevels);
 
-    public FitMethod CreateMethod(Design design) => new(Form.CreateLikelihood(design))
+    public FitMethod CreateMethod(Design design) => new(Spec.CreateLikelihood(design))
     {
         Errors = Errors,
         Weights = Weights,
@@ -130,7 +130,7 @@ public sealed class FormulaModel
     /// <summary>The rows of a fit. All sums of a job share them, because they take longer than a sum.</summary>
     /// <param name="records">They have every value.</param>
     /// <param name="weights">One for each record; null if each counts once.</param>
-    public PatientTable Tabulate(Design design, Records records, double[]? weights)
+    public PatientTable Tabulate(Design design, PatientRecords records, double[]? weights)
     {
         ImmutableArray<string> names = [.. design.Columns.Select(column => column.Name)];
         var isKnown = _tables.TryGetValue(records, out var known) && known.Table.FeatureNames.SequenceEqual(names)
@@ -144,13 +144,14 @@ public sealed class FormulaModel
 
     /// <summary>As <see cref="Tabulate"/>, but nothing keeps the rows.</summary>
     /// <remarks>Any <paramref name="labels"/> take the place of the records' own outcomes.</remarks>
-    public PatientTable TabulateOnce(Design design, Records records, double[]? weights, double[]? labels = null) =>
-        Form.Expand(Evaluate(design, records, weights, assigned: null, labels), records, design, Errors);
+    public PatientTable TabulateOnce(
+        Design design, PatientRecords records, double[]? weights, double[]? labels = null) =>
+        Spec.Expand(Evaluate(design, records, weights, assigned: null, labels), records, design, Errors);
 
     /// <summary>One row for each record.</summary>
     /// <inheritdoc cref="Tabulate" path="/param"/>
     public PatientTable Evaluate(
-        Design design, Records records, double[]? weights, Assignment? assigned = null, double[]? labels = null)
+        Design design, PatientRecords records, double[]? weights, Assignment? assigned = null, double[]? labels = null)
     {
         ImmutableArray<string> names = [.. design.Columns.Select(column => column.Name)];
         labels ??= Outcome.Evaluate(records);

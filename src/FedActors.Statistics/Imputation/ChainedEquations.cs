@@ -24,7 +24,7 @@ namespace FedActors.Statistics.Imputation;
 /// <summary>The sums that impute. See Imputation.md.</summary>
 internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int patientsPerCoefficient) : IAnalysis
 {
-    private const int MostSumsOfClasses = 15;
+    private const int MaxSumsOfClasses = 15;
 
     // A normal prior with a deviation of about 3. It keeps a model finite if it predicts a class perfectly.
     private const double Prior = 0.1;
@@ -34,48 +34,49 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
 
     private const double AliasTolerance = 1e-11;
 
-    private readonly ConditionalWeakTable<Records, CompletedRecords> _completed = [];
+    private readonly ConditionalWeakTable<PatientRecords, CompletedRecords> _completed = [];
 
-    public Disclosure Limits { get; } = new(1 + plan.Settings.Maxit * plan.ListPredictors(FormulaModel.ListAllLevels)
-        .Take(plan.Targets.Length).Sum(one => one.Classes.IsEmpty ? 1 : MostSumsOfClasses))
+    public AnalysisLimits Limits { get; } =
+        new(1 + plan.Settings.Maxit * plan.ListPredictors(FormulaModel.ListAllLevels)
+        .Take(plan.Targets.Length).Sum(one => one.Classes.IsEmpty ? 1 : MaxSumsOfClasses))
     {
         Sums = [FitQuestion.Sums],
         Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
     };
 
-    public VectorLengths Longest
+    public MaxVectorLengths MaxVectorLengths
     {
         get
         {
             var widest = new ImputationModels(plan.ListPredictors(FormulaModel.ListAllLevels), moments: []);
             var moments = ImputationModels.MomentsOfPredictor * widest.Predictors.Count;
             var models = plan.Targets.Select((_, column) => (long)Imputations * Measure(widest, column));
-            return VectorLengths.OfReals(models.Append(moments).Max());
+            return MaxVectorLengths.OfReals(models.Append(moments).Max());
         }
     }
 
     private int Imputations => plan.Settings.M;
 
     /// <summary>The patients who lack each of the plan's targets.</summary>
-    public double[] CountMissing(State state) => main.Cohort.Read(state).Further;
+    public double[] CountMissing(AnalysisState state) => main.Cohort.Read(state).Further;
 
     /// <summary>The column of each draw, in order.</summary>
-    public int[] Schedule(State state)
+    public int[] Schedule(AnalysisState state)
     {
         int[] cycle = [.. CountMissing(state).Index().Where(one => one.Item > 0).Select(one => one.Index)];
         return [.. Enumerable.Repeat(cycle, cycle.Length > 1 ? plan.Settings.Maxit : 1).SelectMany(columns => columns)];
     }
 
     /// <summary>After this part.</summary>
-    public ImputationDoubts ReadDoubts(State state) =>
+    public ImputationWarnings ReadConcerns(AnalysisState state) =>
         new(plan, main.Cohort.Read(state), ReadModels(state), state.Find<Chains>()!.Aliased);
 
     /// <summary>Runs at a hospital, after this part.</summary>
-    public Completed Complete(State state, JobPatients patients, int imputation) =>
+    public Completed Complete(AnalysisState state, JobPatients patients, int imputation) =>
         Open(state, patients).Complete(state.Find<Chains>()!.Draws, imputation);
 
     /// <exception cref="FaultException">Too few patients have a column to fit its model.</exception>
-    public State Start(State before)
+    public AnalysisState Start(AnalysisState before)
     {
         var counts = main.Cohort.Read(before);
         var predictors = plan.ListPredictors(counts.ListLevels);
@@ -86,26 +87,28 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
                 throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
                     $"'{plan.Name(column)}' has at most one value, so nothing can predict its missing values.",
                     "Leave it out of the job.");
-            CoefficientRule.Check(
+            EventsPerVariableRule.Check(
                 ImputationModels.CountParameters(predictors, column), known, patientsPerCoefficient, "job.mice");
         }
         return before;
     }
 
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
         if (state.Find<Chains>() is not { } chains)
             return AskForMoments(state);
         if (Schedule(state).Skip(chains.Draws.Length).ToList() is not [var column, ..])
             return null;
-        var question = TableQuestion.AskForReals(Imputations * Measure(ReadModels(state), column), (patients, stop) =>
-            new([.. Enumerable.Range(0, Imputations).SelectMany(k => Sum(state, patients, column, k, stop))]));
+        var question =
+            TableQuestion.AskForReals(Imputations * Measure(ReadModels(state), column), (patients, cancellationToken) =>
+            new([.. Enumerable.Range(0, Imputations)
+                .SelectMany(k => Sum(state, patients, column, k, cancellationToken))]));
         return new SumStep("impute", main.Job, question);
     }
 
-    public State Update(State state, OpenSum sum)
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var totals = WideNumbers.Read(sum.Totals.AsSpan());
+        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan());
         if (state.Find<Chains>() is not { } chains)
             return state.With(new Chains(Require(totals), Draws: [], Searches: [], Aliased: []));
         var column = Schedule(state)[chains.Draws.Length];
@@ -119,26 +122,26 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         return state.With(AdvanceClasses(chains, column, sums, size));
     }
 
-    public JobResult Finish(State state, JobResult result) => result;
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
 
     private static T Require<T>(T? totals) where T : class => totals ?? throw Minimiser.RefuseScale("large");
 
     private static int Measure(ImputationModels models, int column) => models.FindLikelihood(column) is { } likelihood
         ? Derivatives.Measure(likelihood.Parameters)
-        : PackedUpper.Length(models.CountInputs(column) + 1);
+        : PackedSymmetricMatrix.Length(models.CountInputs(column) + 1);
 
     // Each cycle begins where the last one has ended.
-    private static Search FindSearch(Chains chains, int column, int imputation, int parameters)
+    private static MinimiserState FindSearch(Chains chains, int column, int imputation, int parameters)
     {
         if (chains.Searches.Length > 0)
             return chains.Searches[imputation];
         var last = chains.Draws.LastOrDefault(draw => draw.Column == column);
-        return Search.Begin(last?.Parameters[imputation] ?? new double[parameters]);
+        return MinimiserState.Begin(last?.Parameters[imputation] ?? new double[parameters]);
     }
 
     private static Chains DrawNumbers(Chains chains, int column, double[][] products, int inputs, double patients)
     {
-        var random = new PublicDraws(chains.Draws.Length);
+        var random = new SharedRandomDraws(chains.Draws.Length);
         var parameters = new List<double[]>();
         var isAliased = false;
         foreach (var own in products)
@@ -146,13 +149,13 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
             var factors = new Cholesky(Read, Enumerable.Range(0, inputs), AliasTolerance);
             double[] right = [.. Enumerable.Range(0, inputs).Select(k => Read(k, inputs))];
             var best = factors.Solve(right);
-            var squares = Math.Max(0, Read(inputs, inputs) - EightLanes.Dot(best, right));
+            var squares = Math.Max(0, Read(inputs, inputs) - DeterministicSum.Dot(best, right));
             var deviation = Math.Sqrt(squares / random.DrawChiSquare(Math.Max(2, patients - factors.Kept.Count)));
             var errors = factors.Scatter(random.DrawNormals(inputs));
             parameters.Add([.. best.Zip(errors, (estimate, error) => estimate + deviation * error), deviation]);
             isAliased |= factors.Kept.Count < inputs;
 
-            double Read(int i, int j) => own[PackedUpper.Locate(inputs + 1, i, j)];
+            double Read(int i, int j) => own[PackedSymmetricMatrix.Locate(inputs + 1, i, j)];
         }
         return chains.Add(new Draw(column, [.. parameters]), isAliased);
     }
@@ -160,11 +163,12 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     private Chains AdvanceClasses(Chains chains, int column, Derivatives?[] sums, int size)
     {
         var objective = new Objective(size, LossShape.Convex, new Ridge([.. Enumerable.Repeat(Prior, size)]));
-        var minimiser = new Minimiser(objective, MostSumsOfClasses);
-        Search[] searches = [.. sums.Select((own, k) => minimiser.Advance(FindSearch(chains, column, k, size), own))];
-        if (Array.TrueForAll(searches, search => search is { Halvings: 0, Decrement: < NearEnough }))
+        var minimiser = new Minimiser(objective, MaxSumsOfClasses);
+        MinimiserState[] searches =
+            [.. sums.Select((own, k) => minimiser.Advance(FindSearch(chains, column, k, size), own))];
+        if (Array.TrueForAll(searches, minimiserState => minimiserState is { Halvings: 0, Decrement: < NearEnough }))
         {
-            var random = new PublicDraws(chains.Draws.Length);
+            var random = new SharedRandomDraws(chains.Draws.Length);
             var parameters = searches.Zip(sums, double[] (search, own) =>
             {
                 var errors = objective.Factorise(own!, Enumerable.Range(0, size)).Scatter(random.DrawNormals(size));
@@ -172,14 +176,14 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
             });
             return chains.Add(new Draw(column, [.. parameters]), Array.Exists(searches, one => one.Aliased.Length > 0));
         }
-        if (searches[0].Sums < MostSumsOfClasses)
+        if (searches[0].Sums < MaxSumsOfClasses)
             return chains with { Searches = searches };
         throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
             $"The model that imputes '{plan.Name(column)}' has not converged.",
             "Look for extreme values in the other columns. Or add this column to the list mice.complete.");
     }
 
-    private SumStep AskForMoments(State state)
+    private SumStep AskForMoments(AnalysisState state)
     {
         var predictors = plan.ListPredictors(main.Cohort.Read(state).ListLevels);
         return new SumStep("impute", main.Job, TableQuestion.AskForReals(
@@ -187,16 +191,17 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
             patients => ImputationModels.SumMoments(predictors, main.Cohort.Selection.Apply(patients))));
     }
 
-    private ImputationModels ReadModels(State state) =>
+    private ImputationModels ReadModels(AnalysisState state) =>
         new(plan.ListPredictors(main.Cohort.Read(state).ListLevels), state.Find<Chains>()!.Moments);
 
-    private CompletedRecords Open(State state, JobPatients patients) => _completed.GetValue(
+    private CompletedRecords Open(AnalysisState state, JobPatients patients) => _completed.GetValue(
         main.Cohort.Selection.Apply(patients),
         records => new CompletedRecords(records, plan, ReadModels(state), main.CreateDesign(state), main.Job.Name));
 
-    private double[] Sum(State state, JobPatients patients, int column, int imputation, CancellationToken stop)
+    private double[] Sum(
+        AnalysisState state, JobPatients patients, int column, int imputation, CancellationToken cancellationToken)
     {
-        stop.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
         var chains = state.Find<Chains>()!;
         var models = ReadModels(state);
         var known = Open(state, patients).ListKnown(chains.Draws, imputation, column);
@@ -206,19 +211,19 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
                 .Select(double[] (row) => [.. known.Row(row), models.Standardise(column, known.Labels[row])]);
             var products = OuterProducts.Sum(rows, known.Features + 1);
             if (plan.HasOwnIntercepts)
-                OwnIntercepts.Profile(products, known.Features + 1);
+                HospitalIntercepts.Profile(products, known.Features + 1);
             return products;
         }
         var point = FindSearch(chains, column, imputation, likelihood.Parameters).Propose();
         likelihood.Judge(known, point);
         if (plan.HasOwnIntercepts)
-            return OwnIntercepts.Profile(likelihood, known, point).ToNumbers();
+            return HospitalIntercepts.Profile(likelihood, known, point).ToNumbers();
         return likelihood.Differentiate(known, point).ToNumbers();
     }
 
     /// <param name="Searches">Of the column in turn, if it has classes and has had a sum.</param>
     [StatePart("chained-equations")]
-    private sealed record Chains(double[] Moments, ImmutableArray<Draw> Draws, Search[] Searches, int[] Aliased)
+    private sealed record Chains(double[] Moments, ImmutableArray<Draw> Draws, MinimiserState[] Searches, int[] Aliased)
     {
         public Chains Add(Draw draw, bool isAliased) => this with
         {

@@ -12,13 +12,13 @@ namespace FedActors.Statistics.Imputation;
 
 /// <summary>One hospital's patients in one imputation.</summary>
 /// <param name="Outcomes">One for each record; null unless the job imputes the outcome.</param>
-internal sealed record Completed(Records Records, double[]? Outcomes);
+internal sealed record Completed(PatientRecords Records, double[]? Outcomes);
 
 /// <summary>One hospital's patients with their imputed values. These follow from the public draws and a secret of the
 /// hospital. So they are never stored or sent, and a restarted node computes the same values.</summary>
 internal sealed class CompletedRecords
 {
-    private const int MostTries = 100, Digits = 12;
+    private const int MaxTries = 100, Digits = 12;
 
     private readonly Lock _lock = new();
     private readonly ImputationPlan _plan;
@@ -35,17 +35,18 @@ internal sealed class CompletedRecords
     private ImmutableArray<Draw> _applied = [];
 
     /// <param name="design">Knows the levels that patients have.</param>
-    public CompletedRecords(Records records, ImputationPlan plan, ImputationModels models, Design design, string job)
+    public CompletedRecords(
+        PatientRecords records, ImputationPlan plan, ImputationModels models, Design design, string job)
     {
         _plan = plan;
         _models = models;
         _design = design;
-        var lots = records.Map(row => records.Table.Lots!.Value[row]);
+        var patientHashes = records.Map(row => records.Table.PatientHashes!.Value[row]);
         _secret = HMACSHA256.HashData(
-            MemoryMarshal.AsBytes(lots.AsSpan()), Encoding.UTF8.GetBytes($"imputation of {job}"));
+            MemoryMarshal.AsBytes(patientHashes.AsSpan()), Encoding.UTF8.GetBytes($"imputation of {job}"));
         _observed = [.. models.Predictors.Select(predictor => predictor.Read(records))];
         _missing = [.. plan.Targets.Select(
-            (_, k) => Enumerable.Range(0, lots.Length).Where(i => double.IsNaN(_observed[k][i])).ToArray())];
+            (_, k) => Enumerable.Range(0, patientHashes.Length).Where(i => double.IsNaN(_observed[k][i])).ToArray())];
         _columns = [.. plan.Imputed.Select((_, column) => new ImputedColumn(plan, column, records))];
         var read = plan.ListColumns(
             [.. plan.Model.Formula.Inputs, .. plan.Model.Survival?.Values ?? [plan.Model.Outcome]]);
@@ -56,7 +57,7 @@ internal sealed class CompletedRecords
 
     /// <summary>The patients who have a column, as rows of that column's model.</summary>
     /// <param name="draws">All so far, in order.</param>
-    /// <exception cref="SteeredFitException">The patients contradict a draw.</exception>
+    /// <exception cref="ManipulatedFitException">The patients contradict a draw.</exception>
     public PatientTable ListKnown(ImmutableArray<Draw> draws, int imputation, int column) =>
         ListKnown(Read(draws, imputation), column);
 
@@ -120,7 +121,7 @@ internal sealed class CompletedRecords
             var impute = BindDraw(column, ListKnown(values, column), parameters, secret);
             values[column] = [.. values[column]];
             var open = _missing[column];
-            for (var tries = 0; tries < MostTries && open.Length > 0; tries++)
+            for (var tries = 0; tries < MaxTries && open.Length > 0; tries++)
             {
                 foreach (var record in open)
                     values[column][record] = impute(_models.Encode(values, record, column));
@@ -138,11 +139,11 @@ internal sealed class CompletedRecords
     {
         _models.Judge(column, known, parameters);
         if (_plan.HasOwnIntercepts)
-            parameters = OwnIntercepts.DrawShift(_models, column, known, parameters, secret);
+            parameters = HospitalIntercepts.DrawShift(_models, column, known, parameters, secret);
         if (!_plan.IsMatched(column))
             return inputs => _models.Impute(column, inputs, parameters, secret);
-        if (known.Rows >= Donors.Fewest)
-            return new Donors(known, parameters, secret).Match;
+        if (known.Rows >= MatchingDonors.Min)
+            return new MatchingDonors(known, parameters, secret).Match;
         return inputs => Math.Max(0, Math.Round(_models.Impute(column, inputs, parameters, secret)));
     }
 
@@ -167,14 +168,14 @@ internal sealed class CompletedRecords
         return [.. unusable];
     }
 
-    private Records Tabulate(double[][] values, int[] records)
+    private PatientRecords Tabulate(double[][] values, int[] records)
     {
         var imputed = _columns.Select((column, k) =>
             ToColumn(_plan.Imputed[k], Array.ConvertAll(records, record => column.Read(record, values[k][record]))));
         var columns = imputed.Concat(
             _others.Select(other => ToColumn(other.Column, Array.ConvertAll(records, record => other.Values[record]))));
         int[] rows = [.. Enumerable.Range(0, records.Length)];
-        return new Records(new Table([.. columns], rows.Length), rows, rows);
+        return new PatientRecords(new Table([.. columns], rows.Length), rows, rows);
     }
 
     private static Column ToColumn(DeclaredColumn declared, double[] values) => declared.Type == ColumnType.Category
@@ -185,10 +186,10 @@ internal sealed class CompletedRecords
     private sealed class ImputedColumn
     {
         private readonly double[] _observed;
-        private readonly ColumnCurve? _scale;
+        private readonly InvertibleTransform? _scale;
         private readonly double? _step;
 
-        public ImputedColumn(ImputationPlan plan, int column, Records records)
+        public ImputedColumn(ImputationPlan plan, int column, PatientRecords records)
         {
             var declared = plan.Imputed[column];
             var formula = plan.Model.Formula;
@@ -197,7 +198,7 @@ internal sealed class CompletedRecords
             _scale = plan.FindScale(column);
             // A term that compares or cuts a number gets a value that the column can have. Like R's mice, we cut no
             // value at the column's range, because that would add a bias.
-            if (!Readers.TrueForAll(one => ColumnCurve.IsSmooth(one.Value, formula.Binder)))
+            if (!Readers.TrueForAll(one => InvertibleTransform.IsSmooth(one.Value, formula.Binder)))
                 _step = declared.Step;
         }
 

@@ -20,7 +20,7 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     public const int MomentsOfPredictor = 4;
 
     // A perfect fit has only rounding errors.
-    private const double LeastDeviation = 1e-6;
+    private const double MinDeviation = 1e-6;
 
     public List<Predictor> Predictors => predictors;
 
@@ -29,12 +29,12 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
         predictors[column].Width * CountInputs(predictors, column);
 
     /// <summary>One hospital's part of the moments.</summary>
-    public static double[] SumMoments(List<Predictor> predictors, Records records) =>
+    public static double[] SumMoments(List<Predictor> predictors, PatientRecords records) =>
     [
         .. from predictor in predictors
            let known = Array.FindAll(predictor.Read(records), double.IsFinite)
            let cubes = known.Sum(value => value * value * value)
-           from moment in (double[])[known.Length, known.Sum(), EightLanes.Dot(known, known), cubes]
+           from moment in (double[])[known.Length, known.Sum(), DeterministicSum.Dot(known, known), cubes]
            select moment,
     ];
 
@@ -62,8 +62,8 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
             var classes = predictors[k].Classes;
             if (classes.IsEmpty && !double.IsNaN(value))
                 inputs[at] = Standardise(k, value);
-            else if (!double.IsNaN(value) && classes.IndexOf((int)value) is > 0 and var place)
-                inputs[at + place - 1] = 1;
+            else if (!double.IsNaN(value) && classes.IndexOf((int)value) is > 0 and var index)
+                inputs[at + index - 1] = 1;
             at += predictors[k].Width;
         }
         return inputs;
@@ -89,7 +89,7 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
             return;
         }
         // A draw with small errors is steep: a cut of the imputed number would divide the patients sharply.
-        var deviation = Math.Max(Math.Abs(parameters[^1]), LeastDeviation);
+        var deviation = Math.Max(Math.Abs(parameters[^1]), MinDeviation);
         Tripwire.Check(known, Array.ConvertAll(parameters[..^1], parameter => parameter / deviation));
     }
 
@@ -98,13 +98,13 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     {
         if (FindLikelihood(column) is not { } likelihood)
         {
-            var predicted = EightLanes.Dot(inputs, parameters.AsSpan(0, inputs.Length));
+            var predicted = DeterministicSum.Dot(inputs, parameters.AsSpan(0, inputs.Length));
             return ReadMean(column) + ReadScale(column) * (predicted + parameters[^1] * secret.NextNormal());
         }
         var rest = secret.NextUniform();
-        var chances = likelihood.Predict(inputs, parameters);
+        var probabilities = likelihood.Predict(inputs, parameters);
         var chosen = 0;
-        while (chosen < chances.Length - 1 && (rest -= chances[chosen]) >= 0)
+        while (chosen < probabilities.Length - 1 && (rest -= probabilities[chosen]) >= 0)
             chosen++;
         return predictors[column].Classes[chosen];
     }

@@ -14,7 +14,7 @@ namespace FedActors.Statistics.Imputation;
 /// <summary>One input of the imputation models.</summary>
 /// <param name="Read">One value for each record. NaN is a missing value.</param>
 /// <param name="Classes">The values of a category, or of yes and no. Empty for a number.</param>
-internal sealed record Predictor(Func<Records, double[]> Read, ImmutableArray<int> Classes)
+internal sealed record Predictor(Func<PatientRecords, double[]> Read, ImmutableArray<int> Classes)
 {
     /// <summary>Its columns in a model.</summary>
     public int Width => Classes.IsEmpty ? 1 : Classes.Length - 1;
@@ -28,7 +28,7 @@ internal sealed class ImputationPlan
     private const string Key = "mice";
 
     private readonly List<Expression> _given;
-    private readonly Dictionary<string, ColumnCurve> _scales;
+    private readonly Dictionary<string, InvertibleTransform> _scales;
 
     private ImputationPlan(FormulaModel model, MiceSettings settings)
     {
@@ -77,15 +77,15 @@ internal sealed class ImputationPlan
     /// <summary>The columns in which an analysed patient may lack a value.</summary>
     public ImmutableArray<DeclaredColumn> Optional { get; }
 
-    /// <summary>Whether the imputation models have <see cref="OwnIntercepts"/>, because the analysis compares patients
-    /// only within their hospital. The term <c>hospital</c> is a predictor like any other.</summary>
+    /// <summary>Whether the imputation models have <see cref="HospitalIntercepts"/>, because the analysis compares
+    /// patients only within their hospital. The term <c>hospital</c> is a predictor like any other.</summary>
     public bool HasOwnIntercepts =>
-        Model.Formula.HasHospitalStrata || Model.Form.Intercept == InterceptKind.EachHospital;
+        Model.Formula.HasHospitalStrata || Model.Spec.Intercept == InterceptKind.EachHospital;
 
     private IEnumerable<Expression> Values => Targets.Concat(_given);
 
     // The outcome of a logistic regression has two classes, whatever its column declares.
-    private bool HasOutcomeClasses => Model.Form.Event is not null || !Model.Outcome.Levels.IsEmpty;
+    private bool HasOutcomeClasses => Model.Spec.Event is not null || !Model.Outcome.Levels.IsEmpty;
 
     private ModelChanges Changes => Model.Formula.Changes;
 
@@ -109,8 +109,8 @@ internal sealed class ImputationPlan
     /// <summary>Whether this place of the <see cref="Targets"/> is the outcome.</summary>
     public bool IsOutcome(int target) => target == Imputed.Length;
 
-    /// <summary>Whether <see cref="Donors"/> give the values of a target. An outcome such as a count must be a value
-    /// that its family allows.</summary>
+    /// <summary>Whether <see cref="MatchingDonors"/> give the values of a target. An outcome such as a count must be a
+    /// value that its family allows.</summary>
     public bool IsMatched(int target) =>
         IsOutcome(target) && !HasOutcomeClasses && Model.WidestMethod.Likelihood is not LeastSquares;
 
@@ -118,7 +118,7 @@ internal sealed class ImputationPlan
     public string Name(int target) => Targets[target].Column?.Name ?? Targets[target].Name;
 
     /// <summary>The scale on which a target is drawn; null if it is drawn as it is.</summary>
-    public ColumnCurve? FindScale(int target) => _scales.GetValueOrDefault(Targets[target].Name);
+    public InvertibleTransform? FindScale(int target) => _scales.GetValueOrDefault(Targets[target].Name);
 
     /// <summary>The declarations of the columns that these values read.</summary>
     public List<DeclaredColumn> ListColumns(IEnumerable<Expression> values) =>
@@ -142,7 +142,7 @@ internal sealed class ImputationPlan
             else
                 selection.Count(grouping);
         }
-        selection.Further = new FurtherCounts(
+        selection.Further = new ExtraCounts(
             Targets.Length, records => [.. Targets.Select(target => target.Evaluate(records).Count(double.IsNaN))]);
     }
 
@@ -184,17 +184,17 @@ internal sealed class ImputationPlan
         value is { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
     // The first curve of a column counts. Auxiliary chooses no scale for a column of the formula.
-    private Dictionary<string, ColumnCurve> ChooseScales(
+    private Dictionary<string, InvertibleTransform> ChooseScales(
         List<DeclaredColumn> columns, List<Expression> terms, List<Expression> auxiliary)
     {
-        var scales = new Dictionary<string, ColumnCurve>();
+        var scales = new Dictionary<string, InvertibleTransform>();
         foreach (var column in columns.Select(Expression.Read).Where(one => !IsYesOrNo(one)))
         {
             var name = column.Columns[0];
             var readers = terms.FindAll(term => term.Columns.Contains(name));
             if (readers.Count == 0)
                 readers = auxiliary.FindAll(value => value.Columns.Contains(name));
-            var curves = readers.SelectMany(reader => ColumnCurve.ListCurves(reader, Model.Formula.Binder));
+            var curves = readers.SelectMany(reader => InvertibleTransform.ListCurves(reader, Model.Formula.Binder));
             if (curves.FirstOrDefault(curve => curve.Value.Columns.Contains(name)) is { } scale)
                 scales[column.Name] = scale;
         }

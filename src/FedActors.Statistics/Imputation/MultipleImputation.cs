@@ -17,7 +17,7 @@ internal sealed class MultipleImputation
     private readonly ImputationPlan _plan;
     private readonly FormulaFit _main;
     private readonly ChainedEquations _chains;
-    private readonly FitSeveral _fits;
+    private readonly ParallelFitStage _fits;
 
     /// <exception cref="FaultException">FA-4100: the sums would be too large.</exception>
     public MultipleImputation(ImputationPlan plan, FormulaFit main, int patientsPerCoefficient)
@@ -25,11 +25,11 @@ internal sealed class MultipleImputation
         var predictors = plan.ListPredictors(FormulaModel.ListAllLevels);
         var widest = plan.Targets.Select((_, column) => ImputationModels.CountParameters(predictors, column))
             .Append(plan.Model.WidestDesign.Columns.Length).Max();
-        FitSeveral.CheckSize(plan.Settings.M, widest, "mice");
+        ParallelFitStage.CheckSize(plan.Settings.M, widest, "mice");
         _plan = plan;
         _main = main;
         _chains = new ChainedEquations(plan, main, patientsPerCoefficient);
-        _fits = new FitSeveral(main.Job, "fit", main.MostSums, ListInputs)
+        _fits = new ParallelFitStage(main.Job, "fit", main.MaxSums, ListInputs)
         {
             Widest = Enumerable.Repeat(plan.Model.WidestMethod, plan.Settings.M),
         };
@@ -41,25 +41,25 @@ internal sealed class MultipleImputation
     public IEnumerable<IAnalysis> ListParts() => [_chains, _fits];
 
     /// <summary>The fit whose warnings count: one that has failed, if there is any.</summary>
-    public Fit ChooseFit(State state) =>
+    public Fit ChooseFit(AnalysisState state) =>
         _fits.Read(state).MaxBy(fit => (fit.Search!.Status, fit.Search.Aliased.Length))!;
 
     /// <summary>The first completed table, and its fit.</summary>
-    public (FitInput Input, Fit Fit) ReadFirst(State state) => (ListInputs(state)[0], _fits.Read(state)[0]);
+    public (FitInput Input, Fit Fit) ReadFirst(AnalysisState state) => (ListInputs(state)[0], _fits.Read(state)[0]);
 
-    public Coefficients Pool(State state) => ReadRules(state).Pool();
+    public Coefficients Pool(AnalysisState state) => ReadRules(state).Pool();
 
     /// <summary>Replaces the terms of one fit with the pooled ones, and adds their tests.</summary>
-    public JobResult AddTo(JobResult result, State state)
+    public JobResult AddTo(JobResult result, AnalysisState state)
     {
         var design = _main.CreateDesign(state);
         var rules = ReadRules(state);
         var pooled = rules.Pool();
-        var places = Enumerable.Range(0, design.Columns.Length).ToList();
-        result = result with { Terms = [.. places.Select(k => pooled.Publish(k, design.Columns[k].Name))] };
+        var indices = Enumerable.Range(0, design.Columns.Length).ToList();
+        result = result with { Terms = [.. indices.Select(k => pooled.Publish(k, design.Columns[k].Name))] };
         foreach (var term in _plan.Model.Formula.Terms)
-            result = result.Add(rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]));
-        var shares = places.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, places.Count)));
+            result = result.Add(rules.Test(term.Name, [.. indices.Where(k => design.Columns[k].Term == term)]));
+        var shares = indices.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, indices.Count)));
         var missing = _chains.CountMissing(state);
         var incomplete = Enumerable.Range(0, missing.Length).Where(target => missing[target] > 0).ToList();
         var small = result.SmallCounts;
@@ -69,19 +69,19 @@ internal sealed class MultipleImputation
                 design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))));
         result = result with { Methods = [.. result.Methods, .. Describe(state, incomplete)] };
         var largestShare = shares.Where(double.IsFinite).DefaultIfEmpty().Max();
-        return _chains.ReadDoubts(state).AddTo(result, largestShare);
+        return _chains.ReadConcerns(state).AddTo(result, largestShare);
     }
 
-    private RubinsRules ReadRules(State state)
+    private RubinsRules ReadRules(AnalysisState state)
     {
         var fits = _fits.Estimate(state);
         var counts = _main.Cohort.Read(state);
         var observations = _plan.Model.Survival is null ? counts.Used : counts.WithEvent;
-        var freedom = observations - _main.CreateDesign(state).Columns.Length;
-        return new RubinsRules(fits.ConvertAll(fit => fit.ToCoefficients()), Math.Max(1, freedom));
+        var degreesOfFreedom = observations - _main.CreateDesign(state).Columns.Length;
+        return new RubinsRules(fits.ConvertAll(fit => fit.ToCoefficients()), Math.Max(1, degreesOfFreedom));
     }
 
-    private List<FitInput> ListInputs(State state)
+    private List<FitInput> ListInputs(AnalysisState state)
     {
         var design = _main.CreateDesign(state);
         var method = _plan.Model.CreateMethod(design);
@@ -100,7 +100,7 @@ internal sealed class MultipleImputation
             "Guard the term, as in log(pmax(a - b, 0.1)), or add its columns to the list mice.complete.")) : rows;
     }
 
-    private IEnumerable<string> Describe(State state, List<int> incomplete)
+    private IEnumerable<string> Describe(AnalysisState state, List<int> incomplete)
     {
         if (incomplete.Count == 0)
         {
@@ -116,14 +116,14 @@ internal sealed class MultipleImputation
             + $"of the formula{auxiliary}. Imputed values stayed at their hospital.";
         if (_plan.HasOwnIntercepts)
             yield return "In these models, each hospital had an intercept of its own, with a weak normal prior.";
-        if (incomplete.Select(_plan.FindScale).OfType<ColumnCurve>().ToList() is [_, ..] scales)
+        if (incomplete.Select(_plan.FindScale).OfType<InvertibleTransform>().ToList() is [_, ..] scales)
             yield return $"We imputed on these scales: {string.Join(", ", scales.Select(one => one.Value.Name))}.";
         yield return incomplete.Exists(_plan.IsOutcome)
             ? "We imputed the outcome too. Any count of events includes only observed ones."
             : "We imputed no outcome.";
         if (incomplete.Exists(_plan.IsMatched))
             yield return "The outcome was imputed by predictive mean matching, with donors from the same hospital. A "
-                + $"hospital with fewer than {Donors.Fewest} donors rounded the draws of the linear model.";
+                + $"hospital with fewer than {MatchingDonors.Min} donors rounded the draws of the linear model.";
         yield return "Rubin's rules pooled the estimates. The 95 % intervals and two-sided p-values use Student's t, "
             + "with the degrees of freedom of Barnard and Rubin. Each term has the joint test D1.";
     }

@@ -10,45 +10,47 @@ namespace FedActors.Statistics.Imputation;
 
 /// <summary>Pools the fits of all imputations.</summary>
 /// <param name="fits">At least two.</param>
-/// <param name="completeFreedom">The residual degrees of freedom without any missing value.</param>
-internal sealed class RubinsRules(List<Coefficients> fits, double completeFreedom)
+/// <param name="completeDegreesOfFreedom">The residual degrees of freedom without any missing value.</param>
+internal sealed class RubinsRules(List<Coefficients> fits, double completeDegreesOfFreedom)
 {
     // As R's mice limits it.
-    private const double LeastShare = 1e-4;
+    private const double MinShare = 1e-4;
 
     private readonly double[] _means = [.. fits[0].Values.Select((_, k) => fits.Average(fit => fit.Values[k]))];
 
-    public Coefficients Pool() => new(_means, ReadTotal, factors => CountFreedom(factors));
+    public Coefficients Pool() => new(_means, ReadTotal, contrast => CountDegreesOfFreedom(contrast));
 
     /// <summary>The share of the variance of a sum of coefficients that comes from the missing values.</summary>
-    public double MeasureShare(double[] factors) =>
-        Coefficients.ReadVariance(factors, ReadBetween) / Coefficients.ReadVariance(factors, ReadTotal);
+    public double MeasureShare(double[] contrast) =>
+        Coefficients.ReadVariance(contrast, ReadBetween) / Coefficients.ReadVariance(contrast, ReadTotal);
 
     /// <summary>The test D1, that all these coefficients are 0.</summary>
-    public ResultTest Test(string name, int[] places)
+    public ResultTest Test(string name, int[] indices)
     {
-        var count = places.Length;
-        var within = new Cholesky((i, j) => ReadWithin(places[i], places[j]), Enumerable.Range(0, count), 1e-11);
+        var count = indices.Length;
+        var within = new Cholesky((i, j) => ReadWithin(indices[i], indices[j]), Enumerable.Range(0, count), 1e-11);
         if (count == 0 || within.Kept.Count < count)
             return new ResultTest(name, double.NaN, count, double.NaN);
-        var increase = places.Select(
-            (own, k) => within.Solve(Array.ConvertAll(places, other => ReadBetween(own, other)))[k]).Average();
-        var values = Array.ConvertAll(places, place => _means[place]);
-        var statistic = EightLanes.Dot(values, within.Solve(values)) / (count * (1 + increase));
+        var increase = indices.Select(
+            (own, k) => within.Solve(Array.ConvertAll(indices, other => ReadBetween(own, other)))[k]).Average();
+        var values = Array.ConvertAll(indices, index => _means[index]);
+        var statistic = DeterministicSum.Dot(values, within.Solve(values)) / (count * (1 + increase));
         if (count == 1)
-            return Significance.TestF(name, statistic, 1, CountFreedom(Coefficients.Pick(places[0], _means.Length)));
+            return Significance.TestF(
+                name, statistic, 1, CountDegreesOfFreedom(Coefficients.Pick(indices[0], _means.Length)));
         var t = count * (fits.Count - 1.0);
-        var freedom = t > 4
+        var degreesOfFreedom = t > 4
             ? 4 + (t - 4) * Math.Pow(1 + (1 - 2 / t) / increase, 2)
             : t * (1 + 1.0 / count) * Math.Pow(1 + 1 / increase, 2) / 2;
-        return Significance.TestF(name, statistic, count, Math.Min(freedom, completeFreedom));
+        return Significance.TestF(name, statistic, count, Math.Min(degreesOfFreedom, completeDegreesOfFreedom));
     }
 
-    private double CountFreedom(double[] factors)
+    private double CountDegreesOfFreedom(double[] contrast)
     {
-        var share = Math.Max(LeastShare, MeasureShare(factors));
+        var share = Math.Max(MinShare, MeasureShare(contrast));
         var ofImputations = (fits.Count - 1) / (share * share);
-        var ofPatients = (completeFreedom + 1) / (completeFreedom + 3) * completeFreedom * (1 - share);
+        var ofPatients =
+            (completeDegreesOfFreedom + 1) / (completeDegreesOfFreedom + 3) * completeDegreesOfFreedom * (1 - share);
         return ofImputations * ofPatients / (ofImputations + ofPatients);
     }
 

@@ -12,29 +12,29 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>The most that one row adds, in the coordinates of a <see cref="Frame"/>.</summary>
+/// <summary>The most that one row adds, in the coordinates of a <see cref="Whitening"/>.</summary>
 /// <param name="Score">The length of its score.</param>
 /// <param name="Information">The trace of its information, if its score is 0.</param>
 /// <param name="Meat">The trace of its meat; 0 if the sum has no meat.</param>
 [StatePart("row-limits")]
-internal sealed record RowLimits(double Score, double Information, double Meat)
+internal sealed record RowClipNorms(double Score, double Information, double Meat)
 {
     // The usual limit of the information, as a multiple of a row's mean trace.
-    private const double UsualRoom = 3;
+    private const double DefaultHeadroom = 3;
 
     // As a multiple of the needed limit.
-    private const double AmpleRoom = 5;
+    private const double AmpleHeadroom = 5;
 
     /// <summary>A limit of at least <paramref name="needed"/>. It grows to <paramref name="cheap"/>, whose noise does
     /// little harm. Far beyond the need it grows more slowly, so that a larger epsilon also lowers the noise.</summary>
     public static double Widen(double needed, double cheap) =>
-        Math.Max(needed, Math.Min(cheap, Math.Sqrt(AmpleRoom * needed * cheap)));
+        Math.Max(needed, Math.Min(cheap, Math.Sqrt(AmpleHeadroom * needed * cheap)));
 
     /// <summary>The limit of the information.</summary>
     /// <param name="noise">The standard deviation of each number of the sum.</param>
     /// <param name="harmless">The share of the information that its noise may have.</param>
-    public static double ChooseRoom(int size, double patients, double noise, double harmless) =>
-        Widen(UsualRoom * size, harmless * patients / (noise * Math.Sqrt(2 * size)));
+    public static double ChooseHeadroom(int size, double patients, double noise, double harmless) =>
+        Widen(DefaultHeadroom * size, harmless * patients / (noise * Math.Sqrt(2 * size)));
 }
 
 /// <summary>The squared length that a row's score and meat take at their limits. Together they stay below 1.</summary>
@@ -48,18 +48,18 @@ internal sealed record NoisyMatrix(SymmetricMatrix Value, double Noise)
     public double Edge => Noise * Math.Sqrt(2 * Value.Size);
 }
 
-/// <summary>Noisy totals in the coordinates of a <see cref="Frame"/>.</summary>
+/// <summary>Noisy totals in the coordinates of a <see cref="Whitening"/>.</summary>
 /// <param name="ScoreNoise">The standard deviation of each number of the score.</param>
 /// <param name="Meat">Has no rows if the sum has no meat.</param>
 internal sealed record NoisyDerivatives(double[] Score, double ScoreNoise, NoisyMatrix Information, NoisyMatrix Meat);
 
-internal sealed class DerivativeSum(int size, RowLimits limits, SumShares shares)
+internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares shares)
 {
     // An element off the diagonal stands for two. So a triangle's length is the norm of its matrix.
     private static readonly double OffDiagonal = Math.Sqrt(2);
 
     private readonly int _size = size;
-    private readonly RowLimits _limits = limits;
+    private readonly RowClipNorms _limits = limits;
     private readonly double _ofScore = Math.Sqrt(shares.Score) / limits.Score;
     private readonly double _ofInformation = 1 / limits.Information;
     private readonly double _ofMeat = shares.Meat > 0 ? Math.Sqrt(shares.Meat) / limits.Meat : 0;
@@ -75,10 +75,11 @@ internal sealed class DerivativeSum(int size, RowLimits limits, SumShares shares
     private bool HasMeat => _ofMeat > 0;
 
     /// <summary>The query at the point and in the coordinates that the state has reached.</summary>
-    public IPatientQuery CreateQuery(INoisyFamily family, State state) =>
-        new Query(this, new ScoreFunction(family, [.. state.Find<Located>()!.Scales], state.Find<Frame>()!));
+    public IPatientQuery CreateQuery(INoisyFamily family, AnalysisState state) =>
+        new Query(
+            this, new ScoreFunction(family, [.. state.Find<ColumnLocationScales>()!.Scales], state.Find<Whitening>()!));
 
-    public NoisyDerivatives Read(OpenSum sum)
+    public NoisyDerivatives Read(DecryptedSum sum)
     {
         double[] score = [.. sum.Totals[.._size].Select(total => total / _ofScore)];
         var information = ReadTriangle(sum, _size, _ofInformation);
@@ -101,7 +102,7 @@ internal sealed class DerivativeSum(int size, RowLimits limits, SumShares shares
         }
     }
 
-    private NoisyMatrix ReadTriangle(OpenSum sum, int start, double factor)
+    private NoisyMatrix ReadTriangle(DecryptedSum sum, int start, double factor)
     {
         var matrix = SymmetricMatrix.Create(
             _size, (i, j) => sum.Totals[start + i * (i + 1) / 2 + j] / (i == j ? factor : factor * OffDiagonal));

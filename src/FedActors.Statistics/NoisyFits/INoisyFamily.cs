@@ -3,7 +3,7 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>The likelihood of a regression with noise. A row has one part for each intercept.</summary>
+/// <summary>The likelihood of a regression with differential privacy. A row has one part for each intercept.</summary>
 public interface INoisyFamily
 {
     int Intercepts { get; }
@@ -24,7 +24,7 @@ public interface INoisyFamily
     /// <param name="noise">The standard deviation of each count.</param>
     /// <param name="outcome">What the histograms have found. A family without <see cref="Outcomes"/> ignores it.
     /// </param>
-    Census Read(double[] cells, double noise, ColumnScale outcome);
+    NullModelCounts Read(double[] cells, double noise, ColumnScale outcome);
 
     /// <summary>The row's part for one intercept.</summary>
     /// <param name="intercept">From 0.</param>
@@ -39,7 +39,7 @@ public readonly record struct RowPart(double Residual, double Variance);
 /// <summary>What the first counts say about a model without terms.</summary>
 /// <param name="Events">Null unless the outcome is an event.</param>
 /// <param name="Variances">The information of a usual patient about each intercept.</param>
-public sealed record Census(double Patients, double? Events, double[] Intercepts, double[] Variances)
+public sealed record NullModelCounts(double Patients, double? Events, double[] Intercepts, double[] Variances)
 {
     /// <summary>The root of the dispersion.</summary>
     public double Deviation { get; init; } = 1;

@@ -8,7 +8,7 @@ namespace FedActors.Statistics.NoisyFits;
 internal abstract class NoisyGlm : INoisyFamily
 {
     // Beyond this, a risk is 0 or 1 and a rate could overflow.
-    private const double LargestPredictor = 30;
+    private const double MaxPredictor = 30;
 
     public int Intercepts => 1;
     public virtual int Cells => 1;
@@ -17,7 +17,7 @@ internal abstract class NoisyGlm : INoisyFamily
 
     public virtual int FindCell(PatientRow row) => 0;
 
-    public abstract Census Read(double[] cells, double noise, ColumnScale outcome);
+    public abstract NullModelCounts Read(double[] cells, double noise, ColumnScale outcome);
 
     public RowPart Evaluate(PatientRow row, int intercept, double predictor)
     {
@@ -29,7 +29,7 @@ internal abstract class NoisyGlm : INoisyFamily
 
     protected abstract double ComputeVariance(double mean);
 
-    private static double Limit(double score) => Math.Clamp(score, -LargestPredictor, LargestPredictor);
+    private static double Limit(double score) => Math.Clamp(score, -MaxPredictor, MaxPredictor);
 
     /// <summary>A logistic regression.</summary>
     public sealed class Logistic : NoisyGlm
@@ -39,12 +39,12 @@ internal abstract class NoisyGlm : INoisyFamily
 
         public override int FindCell(PatientRow row) => row.Outcome == 1 ? 1 : 0;
 
-        public override Census Read(double[] cells, double noise, ColumnScale outcome)
+        public override NullModelCounts Read(double[] cells, double noise, ColumnScale outcome)
         {
             var counts = Array.ConvertAll(cells, count => Math.Max(count, noise));
             var patients = counts.Sum();
             var intercept = PortableMath.Log(counts[1] / counts[0]);
-            return new Census(patients, cells[1], [intercept], [ComputeVariance(counts[1] / patients)]);
+            return new NullModelCounts(patients, cells[1], [intercept], [ComputeVariance(counts[1] / patients)]);
         }
 
         protected override double Predict(double score) => 1 / (1 + Math.Exp(-Limit(score)));
@@ -62,7 +62,7 @@ internal abstract class NoisyGlm : INoisyFamily
         public override bool IsLinear => true;
         public override ValueRange? Outcomes => _outcomes;
 
-        public override Census Read(double[] cells, double noise, ColumnScale outcome) =>
+        public override NullModelCounts Read(double[] cells, double noise, ColumnScale outcome) =>
             new(Math.Max(cells[0], noise), Events: null, [outcome.Centre], Variances: [1])
             {
                 Deviation = outcome.Scale,
@@ -81,7 +81,7 @@ internal abstract class NoisyGlm : INoisyFamily
 
         public override ValueRange? Outcomes => _outcomes;
 
-        public override Census Read(double[] cells, double noise, ColumnScale outcome) =>
+        public override NullModelCounts Read(double[] cells, double noise, ColumnScale outcome) =>
             new(Math.Max(cells[0], noise), Events: null, [PortableMath.Log(outcome.Centre)], [outcome.Centre])
             {
                 Deviation = outcome.Scale / Math.Sqrt(outcome.Centre),

@@ -1,4 +1,4 @@
-//  A piecewise-exponential model with noise
+//  A piecewise-exponential model with differential privacy
 //      Each interval has its own log rate. A row's part in an interval is a Poisson count of 0 or 1, with the time that
 //      she spent there as its exposure.
 //  Source:   Holford, Biometrics 1980;36:299.
@@ -15,7 +15,7 @@ namespace FedActors.Statistics.NoisyFits;
 internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
 {
     // Of the expected events in one interval.
-    private const double LargestLog = 30;
+    private const double MaxLog = 30;
 
     private readonly TimeGrid _grid = grid;
     private readonly ImmutableArray<double> _logWidths = [.. grid.Times.Select((_, k) => Math.Log(grid.GetWidth(k)))];
@@ -32,7 +32,7 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
     public int FindCell(PatientRow row) => row.Outcome == 1 ? _grid.Find(row.Time) : Intercepts;
 
     // The rates ignore censoring. They are only a start.
-    public Census Read(double[] cells, double noise, ColumnScale outcome)
+    public NullModelCounts Read(double[] cells, double noise, ColumnScale outcome)
     {
         var counts = Array.ConvertAll(cells, count => Math.Max(count, noise));
         var patients = counts.Sum();
@@ -43,12 +43,12 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
             rates[k] = PortableMath.Log(counts[k] / atRisk / _grid.GetWidth(k));
         }
         var shares = Array.ConvertAll(counts[..^1], count => count / patients);
-        return new Census(patients, cells[..^1].Sum(), rates, shares);
+        return new NullModelCounts(patients, cells[..^1].Sum(), rates, shares);
     }
 
     public RowPart Evaluate(PatientRow row, int intercept, double predictor)
     {
-        var ofInterval = Math.Exp(Math.Min(LargestLog, predictor + _logWidths[intercept]));
+        var ofInterval = Math.Exp(Math.Min(MaxLog, predictor + _logWidths[intercept]));
         var exposure = _grid.MeasureExposure(intercept, entry: 0, row.Time) / _grid.GetWidth(intercept);
         var expected = Subnormals.Flush(ofInterval * exposure);
         var events = intercept == FindCell(row) ? 1 : 0;

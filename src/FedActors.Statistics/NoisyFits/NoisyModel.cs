@@ -7,16 +7,17 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>A regression with noise: twelve sums locate its columns, approach its estimate, and measure it. Its
-/// parameters are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
+/// <summary>A regression with differential privacy: twelve sums locate its columns, approach its estimate, and measure
+/// it. Its parameters are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
 /// <param name="Columns">The range of each column; null for an indicator.</param>
 internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, ValueRange?[] Columns)
 {
     /// <summary>More parameters would need millions of patients.</summary>
-    public const int MostParameters = 60;
+    public const int MaxParameters = 60;
 
     /// <summary>The parts of all twelve sums.</summary>
-    public const int Parts = LocateColumns.Parts + RoughSteps.Parts + ChooseLimits.Parts + FineSteps.Parts;
+    public const int Parts = ColumnScalingStage.Parts + WarmUpNewtonSteps.Parts + ClipNormStage.Parts
+        + FinalNewtonSteps.Parts;
 
     // A rule of thumb. CoverageTests compares it with the coefficients that the fits show.
     private const double PatientsPerNoise = 26;
@@ -35,19 +36,20 @@ internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, Value
     public IEnumerable<int> Numbers => Enumerable.Range(Family.Intercepts, Columns.Length).Except(Indicators);
 
     public static NoiseBudget PlanBudget(JobContext job) =>
-        new(job.Privacy) { Parts = Parts, DearestSum = FineSteps.PartsOfStep };
+        new(job.Privacy) { Parts = Parts, MostCostlySum = FinalNewtonSteps.PartsOfStep };
 
     /// <summary>What a fit needs to show its coefficients.</summary>
     /// <param name="hasEvents">Whether the outcome is an event.</param>
-    public static NeedRule PlanNeed(int size, bool hasEvents) => noise =>
+    public static SampleSizeRule PlanNeed(int size, bool hasEvents) => noise =>
     {
         var patients = PatientsPerNoise * noise * size * Math.Sqrt(size);
         var events = hasEvents ? EventsPerNoise * noise * size : 0;
-        return new PatientNeed($"to show its {size} coefficients", patients, events);
+        return new RequiredSampleSize($"to show its {size} coefficients", patients, events);
     };
 
-    public Sequence ListSums() =>
-        new(new LocateColumns(this), new RoughSteps(this), new ChooseLimits(this), new FineSteps(this));
+    public AnalysisSequence ListSums() =>
+        new(new ColumnScalingStage(this), new WarmUpNewtonSteps(this), new ClipNormStage(this),
+            new FinalNewtonSteps(this));
 
     /// <summary>A sum over the rows of the model.</summary>
     public SumStep Ask(string name, int length, int parts, Func<IPatientQuery> query) =>

@@ -4,7 +4,7 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>What a regression with noise reads beside the terms and the outcome of a row.</summary>
+/// <summary>What a regression with differential privacy reads beside the terms and the outcome of a row.</summary>
 internal static class RegressionRow
 {
     extension(PatientRow row)

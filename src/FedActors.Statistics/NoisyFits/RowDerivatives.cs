@@ -5,7 +5,7 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>The score and the information of one row, in the coordinates of a <see cref="Frame"/>.</summary>
+/// <summary>The score and the information of one row, in the coordinates of a <see cref="Whitening"/>.</summary>
 /// <param name="scratch">Holds all its numbers.</param>
 internal readonly ref struct RowDerivatives(Span<double> scratch, int size, int intercepts)
 {
@@ -25,13 +25,13 @@ internal readonly ref struct RowDerivatives(Span<double> scratch, int size, int 
     public Span<double> GetDirection(int intercept) => _directions.Slice(intercept * size, size);
 }
 
-/// <summary>Differentiates the log-likelihood of a row at the point of a <see cref="Frame"/>.</summary>
-internal sealed class ScoreFunction(INoisyFamily family, ImmutableArray<ColumnScale> scales, Frame frame)
+/// <summary>Differentiates the log-likelihood of a row at the point of a <see cref="Whitening"/>.</summary>
+internal sealed class ScoreFunction(INoisyFamily family, ImmutableArray<ColumnScale> scales, Whitening whitening)
 {
     private readonly INoisyFamily _family = family;
     private readonly ImmutableArray<ColumnScale> _scales = scales;
-    private readonly ImmutableArray<double> _point = [.. frame.Point];
-    private readonly ImmutableArray<double> _axes = [.. frame.FindAxes().Rows.SelectMany(axis => axis)];
+    private readonly ImmutableArray<double> _point = [.. whitening.Point];
+    private readonly ImmutableArray<double> _axes = [.. whitening.FindAxes().Rows.SelectMany(axis => axis)];
 
     public int ScratchLength => (Size + 1) * (_family.Intercepts + 1);
 
@@ -60,9 +60,9 @@ internal sealed class ScoreFunction(INoisyFamily family, ImmutableArray<ColumnSc
             TensorPrimitives.Add(GetAxis(k), shared, direction);
             TensorPrimitives.MultiplyAdd(direction, part.Residual, result.Score, result.Score);
             result.Variances[k] = part.Variance;
-            trace += part.Variance * EightLanes.Dot(direction, direction);
+            trace += part.Variance * DeterministicSum.Dot(direction, direction);
         }
-        return result with { Length = Math.Sqrt(EightLanes.Dot(result.Score, result.Score)), Trace = trace };
+        return result with { Length = Math.Sqrt(DeterministicSum.Dot(result.Score, result.Score)), Trace = trace };
     }
 
     private ReadOnlySpan<double> GetAxis(int parameter) => _axes.AsSpan(parameter * Size, Size);

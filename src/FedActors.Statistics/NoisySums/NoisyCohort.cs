@@ -15,11 +15,11 @@ namespace FedActors.Statistics.NoisySums;
 
 /// <summary>What an analysis needs.</summary>
 /// <param name="noise">The standard deviation of a count that takes the job's whole budget.</param>
-public delegate PatientNeed NeedRule(double noise);
+public delegate RequiredSampleSize SampleSizeRule(double noise);
 
 /// <summary>
-/// The first part of every analysis with noise, in the place of <see cref="CountCohort"/>. It asks nothing, and no row
-/// can end the job. All later sums come from <see cref="Ask"/>. See NoisySums.md.
+/// The first part of every analysis with differential privacy, in the place of <see cref="CohortCountStage"/>. It asks
+/// nothing, and no row can end the job. All later sums come from <see cref="Ask"/>. See NoisySums.md.
 /// </summary>
 public sealed class NoisyCohort : IAnalysis
 {
@@ -27,14 +27,15 @@ public sealed class NoisyCohort : IAnalysis
     private const double Clear = 4;
 
     private readonly NoiseBudget _budget;
-    private readonly NeedRule _need;
+    private readonly SampleSizeRule _need;
 
     /// <param name="selection">With all its rules. A row with a wrong value is left out.</param>
     /// <param name="budget">Of the job's own guarantee.</param>
     /// <param name="reached">The columns that the job reads. Null: those of filter and selection.</param>
     /// <exception cref="FaultException">The job tunes its noise.</exception>
     public NoisyCohort(
-        JobContext job, Selection selection, NoiseBudget budget, NeedRule need, ImmutableArray<string>? reached = null)
+        JobContext job, Selection selection, NoiseBudget budget, SampleSizeRule need,
+        ImmutableArray<string>? reached = null)
     {
         RequireOnlyEpsilon(job.Privacy);
         Job = job;
@@ -42,7 +43,7 @@ public sealed class NoisyCohort : IAnalysis
         _budget = budget;
         _need = need;
         selection.LeaveOutWrongValues();
-        Limits = new Disclosure(MostRounds: 0)
+        Limits = new AnalysisLimits(MaxRounds: 0)
         {
             Columns = reached ?? [.. RowFilter.Parse(job).Columns.Union(selection.Columns)],
         };
@@ -52,7 +53,7 @@ public sealed class NoisyCohort : IAnalysis
 
     public Selection Selection { get; }
 
-    public Disclosure Limits { get; }
+    public AnalysisLimits Limits { get; }
 
     /// <summary>What all sums of the job read. The cohort adds the rules of its <see cref="Selection"/>.</summary>
     public required QueryColumns Columns
@@ -61,7 +62,7 @@ public sealed class NoisyCohort : IAnalysis
         init => field = value with { Rules = [.. Selection.RowRules] };
     }
 
-    private int MostRows => Job.Privacy.RowsPerPatient;
+    private int MaxRows => Job.Privacy.RowsPerPatient;
 
     /// <summary>The range of an expression that the job sums.</summary>
     /// <exception cref="FaultException">The dictionary does not bound it.</exception>
@@ -100,7 +101,7 @@ public sealed class NoisyCohort : IAnalysis
         return result with { Patients = patients with { Noise = Math.Ceiling(noise) } };
     }
 
-    public PatientNeed MeasureNeed(int hospitals, IReadOnlyList<IJobData> data)
+    public RequiredSampleSize MeasureNeed(int hospitals, IReadOnlyList<IJobData> data)
     {
         var noise = PlanNoise(_budget.Parts, rounds: 1).ComputeDeviation(hospitals);
         if (data.Count == 0)
@@ -116,17 +117,17 @@ public sealed class NoisyCohort : IAnalysis
         return need with { GivenEvents = hasTime ? events : Math.Min(events, patients - events) };
     }
 
-    public Step? NextStep(State state) => null;
+    public Step? NextStep(AnalysisState state) => null;
 
-    public State Update(State state, OpenSum sum) => state;
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state;
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
-        var rows = MostRows == 1
+        var rows = MaxRows == 1
             ? "Patients with more than one row were left out."
-            : $"A patient with up to {MostRows} rows counted once, with the mean of her rows. Patients with more were "
+            : $"A patient with up to {MaxRows} rows counted once, with the mean of her rows. Patients with more were "
                 + "left out. The intervals allow for any correlation between the rows of a patient.";
-        result = CountCohort.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
+        result = CohortCountStage.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
         if (Selection.RowRules.Count > 0)
             result = result.Explain("Rows without a usable value in a needed variable were left out.");
         return result.Explain("With noise, the checks of the data do not run. The hospitals have not compared their "

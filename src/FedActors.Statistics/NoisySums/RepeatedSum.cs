@@ -16,7 +16,7 @@ public sealed record NoisyTotals(double[] Values, double Noise);
 /// </summary>
 /// <param name="limits">Its most rounds are the repeats.</param>
 /// <param name="ask">Gives null if the job skips the sums.</param>
-public sealed class RepeatedSum(Func<Disclosure> limits, Func<State, Step?> ask) : IAnalysis
+public sealed class RepeatedSum(Func<AnalysisLimits> limits, Func<AnalysisState, Step?> ask) : IAnalysis
 {
     /// <summary>The parts of the budget that all repeats of a <see cref="NoisyCohort"/> take.</summary>
     public const int Parts = Repeats * PartsOfRepeat;
@@ -26,41 +26,42 @@ public sealed class RepeatedSum(Func<Disclosure> limits, Func<State, Step?> ask)
 
     /// <summary>Five sums over a cohort.</summary>
     /// <param name="name">Of the steps.</param>
-    /// <param name="phrase">For <see cref="Disclosure.Sums"/>.</param>
+    /// <param name="phrase">For <see cref="AnalysisLimits.Sums"/>.</param>
     /// <param name="plan">Gives null if the job skips the sums.</param>
-    public RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<State, PrivateQuestion?> plan) : this(
+    public RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<AnalysisState, PrivateQuestion?> plan)
+        : this(
         () => new(Repeats) { Sums = [$"{phrase}, with noise"], Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)] },
         state => plan(state) is { } question ? cohort.Ask(name, PartsOfRepeat, question) : null)
     {
     }
 
-    public Disclosure Limits => field ??= limits();
+    public AnalysisLimits Limits => field ??= limits();
 
-    /// <summary>The longest plan; 0 if it is shorter than <see cref="VectorLengths.Least"/>.</summary>
-    public VectorLengths Longest { get; init; }
+    /// <summary>The longest plan; 0 if it is shorter than <see cref="MaxVectorLengths.Min"/>.</summary>
+    public MaxVectorLengths MaxVectorLengths { get; init; }
 
     /// <param name="otherParts">Those of the job's other sum, which is no dearer than a repeat.</param>
     public static NoiseBudget PlanBudget(JobContext job, int otherParts = 0) =>
-        new(job.Privacy) { Parts = Parts + otherParts, DearestSum = PartsOfRepeat };
+        new(job.Privacy) { Parts = Parts + otherParts, MostCostlySum = PartsOfRepeat };
 
     /// <summary>The mean of the sums; null if the job has skipped them.</summary>
-    public static NoisyTotals? Read(State state)
+    public static NoisyTotals? Read(AnalysisState state)
     {
         if (state.Find<Added>() is not var (totals, variance, sums))
             return null;
         return new NoisyTotals(Array.ConvertAll(totals, total => total / sums), Math.Sqrt(variance) / sums);
     }
 
-    public Step? NextStep(State state) => state.Sums < Limits.MostRounds ? ask(state) : null;
+    public Step? NextStep(AnalysisState state) => state.Sums < Limits.MaxRounds ? ask(state) : null;
 
-    public State Update(State state, OpenSum sum)
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var before = state.Find<Added>() ?? new Added(new double[sum.Totals.Length], Variance: 0, Sums: 0);
         double[] totals = [.. before.Totals.Zip(sum.Totals, (earlier, next) => earlier + next)];
         return state.With(new Added(totals, before.Variance + sum.Noise * sum.Noise, before.Sums + 1));
     }
 
-    public JobResult Finish(State state, JobResult result) => result;
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
 
     [StatePart("repeated-sum")]
     private sealed record Added(double[] Totals, double Variance, int Sums);

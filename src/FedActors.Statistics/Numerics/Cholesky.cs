@@ -24,7 +24,7 @@ public sealed class Cholesky
         {
             var row = SolveLower([.. _kept.Select(earlier => matrix(earlier, column))]);
             var diagonal = matrix(column, column);
-            var pivot = diagonal - EightLanes.Dot(row, row);
+            var pivot = diagonal - DeterministicSum.Dot(row, row);
             if (pivot > tolerance * Math.Abs(diagonal))
             {
                 _kept.Add(column);
@@ -64,7 +64,7 @@ public sealed class Cholesky
     private double[] SolveLower(double[] values)
     {
         for (var i = 0; i < values.Length; i++)
-            values[i] = (values[i] - EightLanes.Dot(_lower[i].AsSpan(0, i), values.AsSpan(0, i))) / _lower[i][i];
+            values[i] = (values[i] - DeterministicSum.Dot(_lower[i].AsSpan(0, i), values.AsSpan(0, i))) / _lower[i][i];
         return values;
     }
 }

@@ -14,32 +14,36 @@ public static class Significance
 
     /// <summary>A coefficient with its 95 % Wald interval and its two-sided p-value.</summary>
     /// <param name="error">Above 0.</param>
-    /// <param name="freedom">The degrees of freedom of Student's t; null for the normal distribution.</param>
-    public static JobResult.Term Describe(string name, double estimate, double error, double? freedom = null)
+    /// <param name="degreesOfFreedom">The degrees of freedom of Student's t; null for the normal distribution.</param>
+    public static JobResult.Term Describe(string name, double estimate, double error, double? degreesOfFreedom = null)
     {
         var z = Math.Abs(estimate / error);
-        var reach = freedom is null ? Interval.Reach : FindStudentsReach(freedom.Value);
-        var p = freedom is null ? 2 * StandardNormal.UpperTail(z) : TestF(name, z * z, 1, freedom.Value).P;
+        var reach = degreesOfFreedom is null ? Interval.Reach : FindStudentsReach(degreesOfFreedom.Value);
+        var p = degreesOfFreedom is null
+            ? 2 * StandardNormal.UpperTail(z)
+            : TestF(name, z * z, 1, degreesOfFreedom.Value).P;
         return new JobResult.Term(name, estimate, error, estimate - reach * error, estimate + reach * error, p);
     }
 
     /// <summary>A test by the upper tail of chi-square. Without a degree of freedom, it has no result.</summary>
-    public static ResultTest TestChiSquare(string name, double statistic, double freedom)
+    public static ResultTest TestChiSquare(string name, double statistic, double degreesOfFreedom)
     {
-        if (!(freedom > 0) || !double.IsFinite(statistic))
-            return new ResultTest(name, double.NaN, freedom, double.NaN);
+        if (!(degreesOfFreedom > 0) || !double.IsFinite(statistic))
+            return new ResultTest(name, double.NaN, degreesOfFreedom, double.NaN);
         statistic = Math.Max(0, statistic);
         return new ResultTest(
-            name, statistic, freedom, SpecialFunctions.GammaUpperRegularized(freedom / 2, statistic / 2));
+            name, statistic, degreesOfFreedom,
+            SpecialFunctions.GammaUpperRegularized(degreesOfFreedom / 2, statistic / 2));
     }
 
     /// <summary>A test by the upper tail of F.</summary>
-    public static ResultTest TestF(string name, double statistic, double freedom, double residual)
+    public static ResultTest TestF(string name, double statistic, double degreesOfFreedom, double residual)
     {
-        var p = freedom > 0 && residual > 0 && statistic >= 0 && double.IsFinite(residual)
-            ? SpecialFunctions.BetaRegularized(residual / 2, freedom / 2, residual / (residual + freedom * statistic))
+        var p = degreesOfFreedom > 0 && residual > 0 && statistic >= 0 && double.IsFinite(residual)
+            ? SpecialFunctions.BetaRegularized(
+                residual / 2, degreesOfFreedom / 2, residual / (residual + degreesOfFreedom * statistic))
             : double.NaN;
-        return new ResultTest(name, statistic, freedom, p) { ResidualDf = residual };
+        return new ResultTest(name, statistic, degreesOfFreedom, p) { ResidualDf = residual };
     }
 
     /// <summary>Tests whether all values are 0. Values that follow from earlier ones add no degree of freedom.
@@ -48,12 +52,14 @@ public static class Significance
     public static ResultTest TestAllZero(string name, double[] values, Func<int, int, double> covariance)
     {
         var factors = new Cholesky(covariance, Enumerable.Range(0, values.Length), tolerance: 1e-11);
-        return TestChiSquare(name, EightLanes.Dot(values, factors.Solve(values)), factors.Kept.Count);
+        return TestChiSquare(name, DeterministicSum.Dot(values, factors.Solve(values)), factors.Kept.Count);
     }
 
-    private static double FindStudentsReach(double freedom)
+    private static double FindStudentsReach(double degreesOfFreedom)
     {
         const double Z = Interval.Reach;
-        return freedom > ManyDegrees ? Z + (Z * Z * Z + Z) / (4 * freedom) : StudentT.InvCDF(0, 1, freedom, 0.975);
+        return degreesOfFreedom > ManyDegrees
+            ? Z + (Z * Z * Z + Z) / (4 * degreesOfFreedom)
+            : StudentT.InvCDF(0, 1, degreesOfFreedom, 0.975);
     }
 }

@@ -10,7 +10,7 @@ namespace FedActors.Statistics.Numerics;
 /// <summary>Nobody changes its rows.</summary>
 public sealed record SymmetricMatrix(double[][] Rows)
 {
-    private const int MostSweeps = 50;
+    private const int MaxSweeps = 50;
 
     // An element below this share of its two diagonal elements is a rounding error.
     private const double Negligible = 1e-17;
@@ -20,7 +20,7 @@ public sealed record SymmetricMatrix(double[][] Rows)
     public double Trace => Rows.Select((row, i) => row[i]).Sum();
 
     /// <summary>The sum of the squares of all elements.</summary>
-    public double SquaredNorm => Rows.Sum(row => EightLanes.Dot(row, row));
+    public double SquaredNorm => Rows.Sum(row => DeterministicSum.Dot(row, row));
 
     /// <param name="element">Gets a row, and a column that is not larger.</param>
     public static SymmetricMatrix Create(int size, Func<int, int, double> element)
@@ -43,13 +43,13 @@ public sealed record SymmetricMatrix(double[][] Rows)
 
     public SymmetricMatrix Multiply(double factor) => Create(Size, (i, j) => factor * Rows[i][j]);
 
-    public double[] Multiply(double[] vector) => Array.ConvertAll(Rows, row => EightLanes.Dot(row, vector));
+    public double[] Multiply(double[] vector) => Array.ConvertAll(Rows, row => DeterministicSum.Dot(row, vector));
 
     /// <summary>This matrix, times the middle one, times this matrix.</summary>
     public SymmetricMatrix Surround(SymmetricMatrix middle)
     {
         var right = Array.ConvertAll(Rows, middle.Multiply);
-        return Create(Size, (i, j) => EightLanes.Dot(Rows[i], right[j]));
+        return Create(Size, (i, j) => DeterministicSum.Dot(Rows[i], right[j]));
     }
 
     /// <summary>The matrix with the same eigenvectors, and with this function of each eigenvalue.</summary>
@@ -58,11 +58,11 @@ public sealed record SymmetricMatrix(double[][] Rows)
         var rest = Array.ConvertAll(Rows, row => row.ToArray());
         var vectors = Create(Size, (i, j) => i == j ? 1 : 0).Rows;
         var sweeps = 0;
-        while (sweeps < MostSweeps && Sweep(rest, vectors))
+        while (sweeps < MaxSweeps && Sweep(rest, vectors))
             sweeps++;
         double[] values = [.. rest.Select((row, i) => function(row[i]))];
         var scaled = Array.ConvertAll(vectors, row => row.Zip(values, (part, value) => part * value).ToArray());
-        return Create(Size, (i, j) => EightLanes.Dot(scaled[i], vectors[j]));
+        return Create(Size, (i, j) => DeterministicSum.Dot(scaled[i], vectors[j]));
     }
 
     // Clears each element off the diagonal once. Returns whether any needed it.

@@ -16,9 +16,9 @@ public sealed record CoxFit(FitInput Input, Fit Fit, double[] Coefficients, doub
     /// <summary>Runs at a hospital: its rows, and their linear predictors minus the centre.</summary>
     /// <inheritdoc cref="FitMethod.Prepare" path="/exception"/>
     public async ValueTask<(PatientTable Rows, double[] Scores)> ScoreAsync(
-        JobPatients patients, CancellationToken stop)
+        JobPatients patients, CancellationToken cancellationToken)
     {
-        var rows = await Input.Read(patients, stop);
+        var rows = await Input.Read(patients, cancellationToken);
         // Sums have chosen the coefficients, so the tripwire judges them first.
         _ = Input.Method.Prepare(rows, Fit, Fit.Search!.Point);
         return (rows, [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, Coefficients) - Centre)]);

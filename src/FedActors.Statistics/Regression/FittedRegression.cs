@@ -16,7 +16,7 @@ namespace FedActors.Statistics.Regression;
 /// <param name="Design">As <see cref="DesignJson"/> writes it. Nothing is scaled or filled.</param>
 /// <param name="Coefficients">The intercept unless it is a Cox model, and then one for each feature. A multinomial
 /// model has these for each class but the first.</param>
-/// <param name="Outcome">The <see cref="KeptVariables"/> that compute the columns of the target.</param>
+/// <param name="Outcome">The <see cref="StoredVariables"/> that compute the columns of the target.</param>
 /// <param name="Encoders">The image encoders whose numbers the terms read.</param>
 public sealed record FittedRegression(
     JsonNode Design, double[] Coefficients, JsonNode Outcome, ImmutableArray<EncodedColumns> Encoders)
@@ -45,7 +45,7 @@ public sealed record FittedRegression(
 
         var declared = job.DeclareColumns();
         var sources = variables.SelectMany(variable => ExpressionText.ListNames(variable.Is)).Select(declared.Find);
-        var outcome = new KeptVariables(variables, [.. sources.OfType<DeclaredColumn>().DistinctBy(one => one.Name)]);
+        var outcome = new StoredVariables(variables, [.. sources.OfType<DeclaredColumn>().DistinctBy(one => one.Name)]);
         var encoders = EncodedColumns.List(design.Columns.Select(column => dictionary.Find(column.Name)!));
         return new FittedRegression(DesignJson.Write(design), [.. coefficients], outcome.ToJson(), encoders);
 
@@ -53,7 +53,7 @@ public sealed record FittedRegression(
         {
             if (ExpressionText.Parse(expression) is { IsName: true } name)
                 return name.Token.Text;
-            variables = variables.Add(new Definition($"{role} of the regression", expression));
+            variables = variables.Add(new NamedExpression($"{role} of the regression", expression));
             return variables[^1].Name;
         }
     }
@@ -70,7 +70,7 @@ public sealed record FittedRegression(
                 Event = define("event", status.Name),
             };
         var outcome = model.Outcome;
-        if (model.Form is ClassForm)
+        if (model.Spec is CategoricalSpec)
             return new TargetPlan
             {
                 Kind = OutcomeKind.Class,
@@ -79,7 +79,7 @@ public sealed record FittedRegression(
             };
         var text = outcome.Column is { Values: [_, var yes] } ? $"{outcome.Name} == {Syntax.QuoteText(yes)}" : null;
         var target = new TargetPlan { Kind = OutcomeKind.Real, Column = define("outcome", text ?? outcome.Name) };
-        return model.Form.InverseLink switch
+        return model.Spec.InverseLink switch
         {
             "" => target,
             "exp" => target with { HasLogLink = true },

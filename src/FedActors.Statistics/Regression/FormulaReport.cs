@@ -44,8 +44,8 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
                 RegressionFaults.Aliased, $"'{term!.Name}' has no coefficient, because all patients have one value.",
                 term.Name);
         result = WarnOfRows(WarnOfExposures(result));
-        foreach (var doubt in model.Form.ListDoubts(finished))
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful, doubt);
+        foreach (var concern in model.Spec.ListConcerns(finished))
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, concern);
         return result;
     }
 
@@ -55,14 +55,14 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     {
         if (testsTerms && !Estimates.IsPenalised && !finished.Method.Objective.IsWide)
             result = TestTerms(result);
-        return model.Form.AddStatistics(result, finished);
+        return model.Spec.AddStatistics(result, finished);
     }
 
     private JobResult TestTerms(JobResult result)
     {
-        var places = Enumerable.Range(0, _coefficients.Count).ToList();
+        var indices = Enumerable.Range(0, _coefficients.Count).ToList();
         foreach (var term in model.Formula.Terms)
-            result = result.Add(Estimates.Test(term.Name, places.Where(k => _coefficients[k].Term == term)));
+            result = result.Add(Estimates.Test(term.Name, indices.Where(k => _coefficients[k].Term == term)));
         var test = finished.Method.Likelihood.HasDispersion ? "F" : "Wald";
         return result.Explain($"Each term has a joint {test} test of its coefficients.");
     }
@@ -72,11 +72,12 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     {
         var moments = finished.Fit.Moments!;
         var columns = finished.Design.Columns;
-        var constant = moments.OfHospitals.Select(place => columns[place]).ToList();
+        var constant = moments.OfHospitals.Select(index => columns[index]).ToList();
         string[] names = [.. constant.Where(column => column.Term is { HasHospital: false }).Select(Name).Distinct()];
         if (names.Length == 0)
             return result;
-        var text = $"Each hospital has only one value of {ShortList.Quote(names)}. So the units of this comparison are "
+        var text =
+            $"Each hospital has only one value of {TruncatedList.Quote(names)}. So the units of this comparison are "
             + $"the {moments.Hospitals} hospitals, and not their patients. {ExplainExposure()}";
         // The checks of the columns say the same, but know less than the fit.
         return result.ReplaceWarning(CheckFaults.ExposureOfHospitals, text, names);
@@ -88,20 +89,20 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
 
     private string ExplainExposure()
     {
-        var freedom = Estimates.HospitalDf;
+        var degreesOfFreedom = Estimates.HospitalDf;
         var oneRow = HasSeveralRows ? " That model needs one row of each patient." : "";
         var hasOwnTerm = model.Formula.Terms.Any(term => term is { HasHospital: true, Variables.Length: 1 });
         if (hasOwnTerm || finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
             return "This model compares patients only within their hospital, so it cannot estimate that. "
                 + $"{remedies.CountHospitals()}{oneRow}";
-        if (freedom < 1)
+        if (degreesOfFreedom < 1)
             return "They are too few to tell this effect from their other differences. Do not publish it.";
         if (!finished.Method.IsMixed)
             return $"The standard errors count patients, and can be far too small. {remedies.CountHospitals()}{oneRow}";
-        if (Estimates.Freedom is not null)
-            return $"Its intervals and p-values have {freedom} degrees of freedom.";
-        var widening = Significance.Describe("", 0, 1, freedom).High!.Value / Interval.Reach;
-        return $"Wald's intervals assume many hospitals. Student's t with {freedom} degrees of freedom would make them "
+        if (Estimates.DegreesOfFreedom is not null)
+            return $"Its intervals and p-values have {degreesOfFreedom} degrees of freedom.";
+        var widening = Significance.Describe("", 0, 1, degreesOfFreedom).High!.Value / Interval.Reach;
+        return $"Wald's intervals assume many hospitals. Student's t with {degreesOfFreedom} degrees of freedom would make them "
             + $"{NumberText.Of(widening, 3)} times as wide.";
     }
 

@@ -92,8 +92,9 @@ internal sealed class HospitalBalance(double[] totals)
 
     private bool IsChance()
     {
-        var freedom = totals[HospitalsAt] - 1;
+        var degreesOfFreedom = totals[HospitalsAt] - 1;
         var effectiveSize = totals[WeightedAt] * totals[WeightedAt] / totals[WeightedAt + 1];
-        return effectiveSize * FindShareBetween(WeightedAt) <= freedom + Deviations * Math.Sqrt(2 * freedom);
+        return effectiveSize * FindShareBetween(WeightedAt) <= degreesOfFreedom
+            + Deviations * Math.Sqrt(2 * degreesOfFreedom);
     }
 }

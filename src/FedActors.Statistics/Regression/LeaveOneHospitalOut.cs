@@ -19,16 +19,16 @@ namespace FedActors.Statistics.Regression;
 internal sealed class LeaveOneHospitalOut(RegressionJob regression)
 {
     // A smaller share of a column's curvature is a rounding error of the subtraction.
-    private const double LeastShare = 1e-9;
+    private const double MinShare = 1e-9;
 
     private bool IsLinear { get; } = regression.Plan.Model.WidestMethod.Objective.IsQuadratic;
 
     public IEnumerable<IAnalysis> ListParts()
     {
-        yield return new Publication(new Disclosure(MostRounds: 0), (_, result) => Explain(result));
-        yield return new EvaluatePredictions(regression.Job, CreateModel, FindObstacle);
+        yield return new PublicationStage(new AnalysisLimits(MaxRounds: 0), (_, result) => Explain(result));
+        yield return new PredictionEvaluationStage(regression.Job, CreateModel, FindObstacle);
         if (!IsLinear)
-            yield return new CountLongSteps(regression);
+            yield return new LongStepCountStage(regression);
     }
 
     private JobResult Explain(JobResult result) => result.Explain(
@@ -37,26 +37,27 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
         + (IsLinear ? "This equals a refit." : "This approximates a refit.")
         + " The predictions of all hospitals were pooled, without weights.");
 
-    private string? FindObstacle(State state, EvaluationSums? sums)
+    private string? FindObstacle(AnalysisState state, EvaluationSums? sums)
     {
         if (regression.Main.Fitting.Read(state).Search!.Status != FitStatus.Converged)
             return "It has no finite fit.";
-        return EvaluatePredictions.DescribeFailures(sums?.Failures,
+        return PredictionEvaluationStage.DescribeFailures(sums?.Failures,
             "Only such a hospital has the patients for one of the terms. Join rare values, or leave the term out.");
     }
 
-    private EvaluatedModel CreateModel(State state)
+    private EvaluatedModel CreateModel(AnalysisState state)
     {
         var fit = regression.Main.Fitting.Read(state);
         var input = regression.Main.CreateInput(state);
         var kind = IsLinear ? OutcomeKind.Real : OutcomeKind.Binary;
         var goal = new EvaluationGoal(new TargetPlan { Kind = kind })
         {
-            Outcome = new Spread(fit.Moments!.OutcomeMean, fit.Moments.OutcomeDeviation),
+            Outcome = new MeanAndSd(fit.Moments!.OutcomeMean, fit.Moments.OutcomeDeviation),
             Threshold = Metric.ChooseThreshold(fit.Moments.OutcomeMean),
         };
         return new EvaluatedModel(
-            async (patients, stop) => Predict(input.Method, fit, await input.Read(patients, stop)), goal);
+            async (patients, cancellationToken) =>
+                Predict(input.Method, fit, await input.Read(patients, cancellationToken)), goal);
     }
 
     private Predictions? Predict(FitMethod method, Fit fit, PatientTable rows)
@@ -80,9 +81,9 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
         var others = Derivatives.Read(
             [.. all.ToNumbers().Zip(own.ToNumbers(), (total, part) => total - part)], point.Length);
         var free = method.Objective.ListFree(fit.Search.Aliased);
-        var hessian = new Cholesky(others.ReadCurvature, free, LeastShare);
+        var hessian = new Cholesky(others.ReadCurvature, free, MinShare);
         if (hessian.Kept.Count < free.Length
-            || free.Any(k => others.ReadCurvature(k, k) < LeastShare * all.ReadCurvature(k, k)))
+            || free.Any(k => others.ReadCurvature(k, k) < MinShare * all.ReadCurvature(k, k)))
             return null;
         return [.. point.Zip(hessian.Solve(others.Gradient), (value, step) => value - step)];
     }

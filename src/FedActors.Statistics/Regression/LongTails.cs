@@ -16,7 +16,7 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Statistics.Regression;
 
 /// <summary>Finds the numbers of a formula that seem to have a long tail, and proposes a cap for each.</summary>
-/// <param name="slopes">The columns that <see cref="LocateColumns"/> has measured.</param>
+/// <param name="slopes">The columns that <see cref="ColumnScalingStage"/> has measured.</param>
 internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily family)
 {
     private const string CapFunction = "pmin";
@@ -26,9 +26,9 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
     private const double Reach = 4;
 
     /// <summary>The result with one warning for all such numbers, if there are any.</summary>
-    public JobResult Warn(State state, JobResult result)
+    public JobResult Warn(AnalysisState state, JobResult result)
     {
-        var scales = state.Find<Located>()!.Scales;
+        var scales = state.Find<ColumnLocationScales>()!.Scales;
         var caps = CapTerms(scales);
         // A cap on a count would bias a rate, because it ignores the offset.
         var mayCapOutcome = family.Outcomes is not null && model.Formula.Offsets.IsEmpty;
@@ -39,7 +39,7 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
 
         var capped = AddCaps(ExpressionText.Parse(model.Formula.Binder.Source.Text), caps);
         return result.Warn(NoiseFaults.LongTail,
-            $"Most values of {ShortList.Quote([.. caps.Keys])} lie at the low end of the declared range, which is a "
+            $"Most values of {TruncatedList.Quote([.. caps.Keys])} lie at the low end of the declared range, which is a "
             + "sign of a long tail. Clipping can then shift a slope by a third, and its confidence interval does not "
             + $"show that. If no patient has high values, declare a lower maximum. Otherwise write: {capped}",
             caps.Keys);

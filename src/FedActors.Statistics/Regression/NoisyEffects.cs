@@ -55,14 +55,14 @@ internal sealed class NoisyEffects
 
     private int Arms => _arm.Levels.Length;
 
-    public Sequence Compose()
+    public AnalysisSequence Compose()
     {
         var cells = _cohort.CreateQuestion(2 * Arms, () => new CellsQuery());
         var counts = new RepeatedSum(_cohort, "count", "counts of patients by arm and outcome", _ => cells)
         {
-            Longest = new(cells.Length),
+            MaxVectorLengths = new(cells.Length),
         };
-        return new Sequence(_cohort, counts, new Publication(_plan.DescribeLimits(), Publish));
+        return new AnalysisSequence(_cohort, counts, new PublicationStage(_plan.DescribeLimits(), Publish));
     }
 
     /// <summary>The logarithm of a ratio of two independent risks, with Fieller's interval. A missing end is 0 or
@@ -103,11 +103,11 @@ internal sealed class NoisyEffects
     }
 
     // The variance of a count is that count plus the noise's.
-    private PatientNeed MeasureNeed(double noise) => new(
+    private RequiredSampleSize MeasureNeed(double noise) => new(
         "for a noise that is smaller than the sampling error",
         Arms * Math.Max(PatientsPerNoise * noise, 2 * noise * noise), Arms * noise * noise);
 
-    private JobResult Publish(State state, JobResult result)
+    private JobResult Publish(AnalysisState state, JobResult result)
     {
         var (totals, noise) = RepeatedSum.Read(state)!;
         var arms = totals.Chunk(2).ToArray();
@@ -118,13 +118,13 @@ internal sealed class NoisyEffects
             + "intervals. All intervals and two-sided p-values include the noise.");
         result = result with { Methods = [.. result.Methods, .. Model.DescribeTerms(FormulaModel.ListAllLevels)] };
 
-        var least = Math.Max(result.MinimumCount, PatientsPerNoise * noise);
+        var min = Math.Max(result.MinimumCount, PatientsPerNoise * noise);
         var risks = Array.ConvertAll(
-            arms, arm => arm.Sum() < least ? null : (NoisyEstimate?)NoisyEstimate.MeasureShare(arm, 1, noise));
+            arms, arm => arm.Sum() < min ? null : (NoisyEstimate?)NoisyEstimate.MeasureShare(arm, 1, noise));
         result = AddOddsRatios(AddEffects(result, risks), arms, noise);
         foreach (var level in _arm.Levels.Where((_, arm) => risks[arm] is null))
             result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the risk of {_arm.Name} = {level}, which "
-                + $"needs about {least:#,0} patients. Include more patients, or raise privacy.epsilon.", _arm.Name);
+                + $"needs about {min:#,0} patients. Include more patients, or raise privacy.epsilon.", _arm.Name);
         return result;
     }
 

@@ -16,7 +16,8 @@ using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>The analysis <c>regression</c> with noise. No sum counts the levels, so every declared one has a column.
+/// <summary>The analysis <c>regression</c> with differential privacy. No sum counts the levels, so every declared one
+/// has a column.
 /// See NoisyFits.md.</summary>
 internal sealed class NoisyRegression
 {
@@ -36,9 +37,9 @@ internal sealed class NoisyRegression
         _plan = plan;
         _family = family;
         _filter = RowFilter.Parse(job);
-        _design = Model.Form.CreateDesign(Formula, ListLevels);
-        if (_design.Columns.Length > NoisyModel.MostParameters)
-            throw Formula.Refuse($"With noise, a formula has at most {NoisyModel.MostParameters} coefficients.",
+        _design = Model.Spec.CreateDesign(Formula, ListLevels);
+        if (_design.Columns.Length > NoisyModel.MaxParameters)
+            throw Formula.Refuse($"With noise, a formula has at most {NoisyModel.MaxParameters} coefficients.",
                 "Use fewer terms, or analysis = train.");
         _slopes = new Design(Formula, hasOtherIntercept: true, ListLevels);
         var selection = SelectRows(Model, family);
@@ -77,10 +78,10 @@ internal sealed class NoisyRegression
         var regression = new NoisyRegression(plan, proven, job);
         var names = plan.Model.ListCoefficients(regression._design).ConvertAll(one => one.Name);
         var contrasts = new Contrasts(settings.Contrasts, names);
-        var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MostCells);
-        var publication = new Publication(
+        var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MaxCells);
+        var publication = new PublicationStage(
             limits, (state, result) => regression.AddSums(state, regression.Publish(state, result), contrasts));
-        return new Sequence(regression._noisy.Cohort, regression._noisy.ListSums(), publication);
+        return new AnalysisSequence(regression._noisy.Cohort, regression._noisy.ListSums(), publication);
     }
 
     /// <summary>The rows with every value.</summary>
@@ -176,7 +177,7 @@ internal sealed class NoisyRegression
         return levels;
     }
 
-    private JobResult Publish(State state, JobResult result)
+    private JobResult Publish(AnalysisState state, JobResult result)
     {
         var coefficients = new NoisyCoefficients(_noisy, state);
         var named = _design.Columns.Select((column, k) => new NamedEstimate(column.Name, coefficients.Read(k)))
@@ -184,7 +185,7 @@ internal sealed class NoisyRegression
         var hidden = named.Where((_, k) => !coefficients.IsShown(k)).ToList();
         result = Model.AddNames(result, _design) with
         {
-            Converged = coefficients.Objection is null ? true : null,
+            Converged = coefficients.Refusal is null ? true : null,
             Terms = [.. named.Select(one => hidden.Contains(one) ? JobResult.Term.Hide(one.Name) : one.Publish())],
             Methods = [.. result.Methods, .. DescribeMethod()],
         };
@@ -200,7 +201,7 @@ internal sealed class NoisyRegression
     }
 
     // The noise has paid for every figure that follows from the sums.
-    private JobResult AddSums(State state, JobResult result, Contrasts contrasts)
+    private JobResult AddSums(AnalysisState state, JobResult result, Contrasts contrasts)
     {
         var noisy = new NoisyCoefficients(_noisy, state);
         var coefficients = new Coefficients(
@@ -228,24 +229,24 @@ internal sealed class NoisyRegression
     private string ExplainHidden(NoisyCoefficients coefficients, List<NamedEstimate> hidden)
     {
         const string More = "Include more patients, use fewer terms, or raise privacy.epsilon.";
-        if (coefficients.Objection is { } objection)
+        if (coefficients.Refusal is { } refusal)
         {
             string?[] sentences =
-                ["The noise hides all coefficients.", objection, _family.AdviseOnNoise(Model), AdviseOnLevels(), More];
+                ["The noise hides all coefficients.", refusal, _family.AdviseOnNoise(Model), AdviseOnLevels(), More];
             return string.Join(' ', sentences.OfType<string>());
         }
         string[] numbers = [.. coefficients.UnresolvedNumbers.Select(k => _design.Columns[k].Name)];
         if (numbers.Length > 0)
             return $"The noise hides all coefficients, because the fit could not adjust for "
-                + $"{ShortList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
+                + $"{TruncatedList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
                 + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
-        return $"The noise hides {ShortList.Quote([.. hidden.Select(one => one.Name)])}. Such a term is rare, has few "
+        return $"The noise hides {TruncatedList.Quote([.. hidden.Select(one => one.Name)])}. Such a term is rare, has few "
             + $"events, or resembles another term. Join or remove rare values. {More}";
     }
 
     private IEnumerable<string> DescribeMethod()
     {
-        yield return $"We fitted {Model.Form.Title}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
+        yield return $"We fitted {Model.Spec.Title}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
             + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length that a noisy histogram gave.";
         foreach (var sentence in Model.DescribeTerms(ListLevels))
             yield return sentence;

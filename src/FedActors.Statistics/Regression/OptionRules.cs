@@ -19,7 +19,7 @@ internal static class OptionRules
         new("firth", ModelOptions.Firth, job => job.Firth,
             $"it needs family = binomial, and no strata(hospital) or {Formula.RandomIntercept}"),
         new("etype", ModelOptions.Cause, job => job.Etype is not null, "only family = fine-gray has a cause"),
-        new("nAGQ", ModelOptions.Quadrature, job => job.Nagq != FamilyKeys.UsualPoints,
+        new("nAGQ", ModelOptions.Quadrature, job => job.Nagq != FamilyKeys.DefaultPoints,
             $"it needs {Formula.RandomIntercept}, and family = binomial or poisson"),
         new("REML", ModelOptions.Reml, job => !job.Reml,
             $"it needs {Formula.RandomIntercept}, and family = gaussian"),
@@ -55,8 +55,8 @@ internal static class OptionRules
     public static void Check(RegressionSettings job, FormulaModel model)
     {
         var asked = Array.FindAll(All, option => option.IsAsked(job));
-        if (Array.Find(asked, option => !model.Form.Allows(option.Needs)) is { } lacking)
-            throw SettingFault.Forbid(lacking.Key, lacking.Reason ?? $"it does not work with {Name(job, model)}");
+        if (Array.Find(asked, option => !model.Spec.Allows(option.Needs)) is { } missing)
+            throw SettingFault.Forbid(missing.Key, missing.Reason ?? $"it does not work with {Name(job, model)}");
         if (job.Mice is not null)
             Forbid(NotWithImputation, "mice");
         if (job.L2 > 0)
@@ -72,7 +72,7 @@ internal static class OptionRules
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "times",
                 $"Risks need one baseline hazard, but each value of '{stratum.Name}' has its own.",
                 $"Remove times. Or write {stratum.Name} as a term, without strata().");
-        if (job.L2 > 0 && model.Form.Intercept == InterceptKind.None)
+        if (job.L2 > 0 && model.Spec.Intercept == InterceptKind.None)
             throw SettingFault.Forbid("l2", "the formula has no intercept, so its columns cannot be standardised");
 
         void Forbid(string[] keys, string method)

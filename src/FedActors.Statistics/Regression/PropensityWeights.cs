@@ -32,10 +32,10 @@ internal sealed class PropensityWeights : IAnalysis
     private readonly FormulaModel _model;
     private readonly Estimand _estimand;
     private readonly Selection _selection;
-    private readonly CountCohort _cohort;
+    private readonly CohortCountStage _cohort;
 
     public PropensityWeights(
-        JobContext job, FormulaModel model, Estimand estimand, Selection selection, CountCohort cohort)
+        JobContext job, FormulaModel model, Estimand estimand, Selection selection, CohortCountStage cohort)
     {
         _job = job;
         _model = model;
@@ -43,20 +43,20 @@ internal sealed class PropensityWeights : IAnalysis
         _selection = selection;
         _cohort = cohort;
         var widest = model.WidestMethod;
-        Fitting = new FitModel(job, "propensity", widest.MostSums, CreateInput) { Widest = widest };
+        Fitting = new ModelFitStage(job, "propensity", widest.MaxSums, CreateInput) { Widest = widest };
     }
 
     /// <summary>The part that must come before this one.</summary>
-    public FitModel Fitting { get; }
+    public ModelFitStage Fitting { get; }
 
-    public Disclosure Limits { get; } = new(
-        MostRounds: 1)
+    public AnalysisLimits Limits { get; } = new(
+        MaxRounds: 1)
     { Sums = ["sums of the inputs among treated and untreated"] };
 
-    public VectorLengths Longest => VectorLengths.OfReals(MeasureBalance(_model.WidestDesign));
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(MeasureBalance(_model.WidestDesign));
 
     /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
-    public State Start(State before)
+    public AnalysisState Start(AnalysisState before)
     {
         if (Fitting.Read(before).Search!.Status == FitStatus.Converged)
             return before;
@@ -65,7 +65,7 @@ internal sealed class PropensityWeights : IAnalysis
             "job.propensity.formula", "Leave those patients out with job.where, or join rare values of a term."));
     }
 
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
         if (state.Sums > 0)
             return null;
@@ -73,14 +73,14 @@ internal sealed class PropensityWeights : IAnalysis
         return new SumStep("balance", _job, TableQuestion.AskForReals(length, patients => SumArms(state, patients)));
     }
 
-    public State Update(State state, OpenSum sum)
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
         state = state.With(new BalanceTotals(totals));
         return new HospitalBalance(totals[..HospitalBalance.Length]).FindRemaining()?.AddTo(state, _job) ?? state;
     }
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         var design = CreateDesign(state);
         var totals = state.Find<BalanceTotals>()!.Numbers;
@@ -107,7 +107,7 @@ internal sealed class PropensityWeights : IAnalysis
         if (unbalanced.Length > 0)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful,
                 "After weighting, the arms still differ by more than "
-                + $"{Balanced} standard deviations in {ShortList.Quote(unbalanced)}. Improve the propensity model.",
+                + $"{Balanced} standard deviations in {TruncatedList.Quote(unbalanced)}. Improve the propensity model.",
                 unbalanced);
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
@@ -116,7 +116,7 @@ internal sealed class PropensityWeights : IAnalysis
     }
 
     /// <summary>The weight of each record. It stays at the hospital.</summary>
-    public double[] Compute(State state, Records records)
+    public double[] Compute(AnalysisState state, PatientRecords records)
     {
         var design = CreateDesign(state);
         var method = _model.CreateMethod(design);
@@ -144,9 +144,9 @@ internal sealed class PropensityWeights : IAnalysis
     private static int MeasureBalance(Design design) =>
         HospitalBalance.Length + 2 * ArmSums.Measure(design.Columns.Length);
 
-    private Design CreateDesign(State state) => _model.CreateDesign(_cohort.Read(state));
+    private Design CreateDesign(AnalysisState state) => _model.CreateDesign(_cohort.Read(state));
 
-    private FitInput CreateInput(State state)
+    private FitInput CreateInput(AnalysisState state)
     {
         var design = CreateDesign(state);
         return new FitInput(_model.CreateMethod(design),
@@ -160,7 +160,7 @@ internal sealed class PropensityWeights : IAnalysis
         _ => "the average effect in the overlap population (overlap weights)",
     };
 
-    private double[] SumArms(State state, JobPatients patients)
+    private double[] SumArms(AnalysisState state, JobPatients patients)
     {
         var records = _selection.Apply(patients);
         var rows = _model.Tabulate(CreateDesign(state), records, Compute(state, records));

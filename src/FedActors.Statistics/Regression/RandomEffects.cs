@@ -8,7 +8,7 @@ using FedActors.Statistics.Numerics;
 namespace FedActors.Statistics.Regression;
 
 /// <param name="Error">0 if the hospital has no estimate.</param>
-internal sealed record OwnEstimate(string Hospital, double Value, double Error)
+internal sealed record HospitalEstimate(string Hospital, double Value, double Error)
 {
     public bool Exists => Error > 0;
 }
@@ -16,12 +16,12 @@ internal sealed record OwnEstimate(string Hospital, double Value, double Error)
 /// <summary>Combines the hospitals' estimates of one coefficient.</summary>
 internal sealed class RandomEffects
 {
-    private readonly OwnEstimate[] _estimates;
+    private readonly HospitalEstimate[] _estimates;
     private readonly double _q;
     private readonly double _tau2;
 
     /// <param name="estimates">All exist. Fewer than two have no summary.</param>
-    public RandomEffects(OwnEstimate[] estimates)
+    public RandomEffects(HospitalEstimate[] estimates)
     {
         _estimates = estimates;
         var weights = Array.ConvertAll(estimates, one => 1 / (one.Error * one.Error));
@@ -29,13 +29,13 @@ internal sealed class RandomEffects
         var mean = estimates.Zip(weights, (one, weight) => weight * one.Value).Sum() / total;
         _q = estimates.Zip(weights, (one, weight) => weight * (one.Value - mean) * (one.Value - mean)).Sum();
         var spread = total - weights.Sum(weight => weight * weight) / total;
-        _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_q - Freedom) / spread);
+        _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_q - DegreesOfFreedom) / spread);
     }
 
-    private int Freedom => _estimates.Length - 1;
+    private int DegreesOfFreedom => _estimates.Length - 1;
 
     /// <param name="one">It need not exist.</param>
-    public HospitalEstimateRow Describe(string term, OwnEstimate one)
+    public HospitalEstimateRow Describe(string term, HospitalEstimate one)
     {
         const double None = double.NaN;
         if (!one.Exists)
@@ -53,11 +53,11 @@ internal sealed class RandomEffects
         var total = _estimates.Sum(Weigh);
         var mean = _estimates.Sum(one => Weigh(one) * one.Value) / total;
         var term = Significance.Describe("", mean, 1 / Math.Sqrt(total));
-        var share = _q > Freedom ? 100 * (_q - Freedom) / _q : 0;
+        var share = _q > DegreesOfFreedom ? 100 * (_q - DegreesOfFreedom) / _q : 0;
         return new HeterogeneityRow(
             name, mean, term.StandardError!.Value, term.Low!.Value, term.High!.Value, term.P!.Value,
-            _tau2, share, _q, Significance.TestChiSquare("", _q, Freedom).P, _estimates.Length);
+            _tau2, share, _q, Significance.TestChiSquare("", _q, DegreesOfFreedom).P, _estimates.Length);
     }
 
-    private double Weigh(OwnEstimate one) => 1 / (one.Error * one.Error + _tau2);
+    private double Weigh(HospitalEstimate one) => 1 / (one.Error * one.Error + _tau2);
 }

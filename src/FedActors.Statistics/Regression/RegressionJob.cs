@@ -51,10 +51,10 @@ internal sealed class RegressionJob
         SelectRows();
         imputation?.AddTo(Selection);
         foreach (var model in Models.Where(IsTooWide))
-            throw model.Formula.Refuse($"The formula has {Derivatives.MostForHessian} coefficients or more.",
+            throw model.Formula.Refuse($"The formula has {Derivatives.MaxForHessian} coefficients or more.",
                 "Use fewer terms, or analysis = train.");
         _sums = new CoefficientSums((asked ?? this).Plan.Model, settings.Contrasts);
-        Cohort = new CountCohort(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
+        Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
         if (Plan.Propensity is { } treatment)
             _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
         Main = new FormulaFit(job, Plan.Model, Cohort,
@@ -64,7 +64,7 @@ internal sealed class RegressionJob
         if (IsPrognostic && !settings.Times.IsEmpty)
         {
             BaselineHazard.CheckTimes(settings.Times, Plan.Model.Survival!.Time, job.Columns);
-            Baseline = new EstimateBaseline(job, settings.Times, ReadCoxFit);
+            Baseline = new BaselineHazardStage(job, settings.Times, ReadCoxFit);
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class RegressionJob
 
     public Selection Selection { get; }
 
-    public CountCohort Cohort { get; }
+    public CohortCountStage Cohort { get; }
 
     public FormulaFit Main { get; }
 
@@ -84,15 +84,15 @@ internal sealed class RegressionJob
     public MultipleImputation? Imputation { get; }
 
     /// <summary>Null unless a Cox model has times.</summary>
-    public EstimateBaseline? Baseline { get; }
+    public BaselineHazardStage? Baseline { get; }
 
     public RegressionAdvice Advice
     {
         get
         {
             // A job file may have written out the errors that its weights need anyway.
-            var usual = Settings.ChooseErrors(_family);
-            var errors = Settings.Errors ?? (usual == ErrorMethod.Model ? null : usual);
+            var defaults = Settings.ChooseErrors(_family);
+            var errors = Settings.Errors ?? (defaults == ErrorMethod.Model ? null : defaults);
             return new RegressionAdvice(Settings with { Errors = errors }, Job.Columns, Check);
         }
     }
@@ -102,7 +102,7 @@ internal sealed class RegressionJob
 
     private IEnumerable<FormulaModel> Models => Plan.Propensity is null ? [Plan.Model] : [Plan.Model, Plan.Propensity];
 
-    private bool IsPrognostic => Plan.Model.Form.Allows(ModelOptions.Prognosis);
+    private bool IsPrognostic => Plan.Model.Spec.Allows(ModelOptions.Prognosis);
 
     private bool HasLostTreatment => _asked?._treatment is { } asked
         && !Plan.Model.Formula.Variables.Any(one => one.Name == asked.Variable.Name && !Plan.IsConstant(one));
@@ -116,42 +116,43 @@ internal sealed class RegressionJob
     public CountedJob Compose()
     {
         var limits =
-            Plan.DescribeLimits(_sums.MostCells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
+            Plan.DescribeLimits(_sums.MaxCells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
         if (HasLostAllTerms)
-            return new CountedJob(Cohort, [new Publication(limits, (_, result) => WarnOfEmptyModel(result))]);
+            return new CountedJob(Cohort, [new PublicationStage(limits, (_, result) => WarnOfEmptyModel(result))]);
         return new CountedJob(Cohort,
         [
             .. ListFits(),
-            new Publication(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
+            new PublicationStage(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
             .. ListEffects(),
-            new Publication(new Disclosure(0), (state, result) => _sums.AddTo(result, ReadCoefficients(state))),
+            new PublicationStage(
+                new AnalysisLimits(0), (state, result) => _sums.AddTo(result, ReadCoefficients(state))),
             .. ListPrognosis(),
             .. ListChecks(),
         ]);
     }
 
     /// <summary>The published coefficients, after all fits.</summary>
-    public Coefficients ReadCoefficients(State state) =>
+    public Coefficients ReadCoefficients(AnalysisState state) =>
         Imputation?.Pool(state) ?? Main.Estimate(state).ToCoefficients();
 
     private static bool IsTooWide(FormulaModel model)
     {
         var likelihood = model.WidestMethod.Likelihood;
-        return likelihood.Parameters + likelihood.CountOwnParameters() >= Derivatives.MostForHessian;
+        return likelihood.Parameters + likelihood.CountOwnParameters() >= Derivatives.MaxForHessian;
     }
 
     private IEnumerable<IAnalysis> ListFits()
     {
-        var form = Plan.Model.Form;
+        var spec = Plan.Model.Spec;
         IEnumerable<IAnalysis> weighting = _propensity is null ? [] : [_propensity.Fitting, _propensity];
         var fits = Imputation?.ListParts() ?? [Main.Fitting];
         return
         [
-            .. form.ListPartsBefore(Main),
-            new CheckHospitals(Job, Cohort),
+            .. spec.ListPartsBefore(Main),
+            new DataCheckStage(Job, Cohort),
             .. weighting,
             .. fits,
-            .. form.ListPartsAfter(Main),
+            .. spec.ListPartsAfter(Main),
         ];
     }
 
@@ -159,55 +160,56 @@ internal sealed class RegressionJob
     {
         var testsLikelihood = Settings.Test == TestMethod.Lrt;
         if (testsLikelihood)
-            yield return new Sequence(new LikelihoodRatios(Main).ListParts());
-        if (_treatment is not null && Plan.Model.Form.Allows(ModelOptions.Means))
+            yield return new AnalysisSequence(new LikelihoodRatios(Main).ListParts());
+        if (_treatment is not null && Plan.Model.Spec.Allows(ModelOptions.Means))
             yield return new MarginalEffects(Main, _treatment, HasWeights);
         if (HasLostTreatment)
-            yield return new Publication(new Disclosure(0), WarnOfLostTreatment);
+            yield return new PublicationStage(new AnalysisLimits(0), WarnOfLostTreatment);
         if (_subgroups is not null)
-            yield return new Sequence(_subgroups.ListParts(Main, testsLikelihood));
+            yield return new AnalysisSequence(_subgroups.ListParts(Main, testsLikelihood));
     }
 
     private IEnumerable<IAnalysis> ListPrognosis()
     {
         if (!IsPrognostic)
             yield break;
-        yield return new MeasureConcordance(Job, Cohort, ReadCoxFit);
+        yield return new ConcordanceStage(Job, Cohort, ReadCoxFit);
         if (Baseline is not null)
             yield return Baseline;
         if (Imputation is not null)
-            yield return new Publication(new Disclosure(0), (_, result) => result.Explain(
+            yield return new PublicationStage(new AnalysisLimits(0), (_, result) => result.Explain(
                 "The C-index and any baseline hazard apply the pooled coefficients to the first imputation."));
     }
 
     private IEnumerable<IAnalysis> ListChecks()
     {
-        yield return new CheckIntercepts(Job, ReadFit, Advice.CompareWithinHospitals)
+        yield return new InterceptCheckStage(Job, ReadFit, Advice.CompareWithinHospitals)
         {
-            Longest = Main.Fitting.Longest,
+            MaxVectorLengths = Main.Fitting.MaxVectorLengths,
         };
         if (Settings.ByHospital)
-            yield return new ByHospital(Main, Settings.PatientsPerCoefficient);
+            yield return new PerHospitalFitStage(Main, Settings.PatientsPerCoefficient);
         if (Settings.LeaveOneHospitalOut)
-            yield return new Sequence(new LeaveOneHospitalOut(this).ListParts());
+            yield return new AnalysisSequence(new LeaveOneHospitalOut(this).ListParts());
     }
 
     // One completed table shows a confounder as well as all of them.
-    private CheckedFit ReadFit(State state)
+    private CheckedFit ReadFit(AnalysisState state)
     {
         var coefficients = Plan.Model.ListCoefficients(Main.CreateDesign(state));
         var (input, fit) = Imputation?.ReadFirst(state) ?? (Main.CreateInput(state), Main.Fitting.Read(state));
         return new CheckedFit(input, fit, coefficients);
     }
 
-    private CoxFit? ReadCoxFit(State state)
+    private CoxFit? ReadCoxFit(AnalysisState state)
     {
         var (input, fit, _) = ReadFit(state);
         if ((Imputation?.ChooseFit(state) ?? fit) is not { Final: not null, Search.Status: FitStatus.Converged })
             return null;
         // An aliased column adds nothing.
         var values = Array.ConvertAll(ReadCoefficients(state).Values, value => double.IsNaN(value) ? 0 : value);
-        return new CoxFit(input, fit, values, EightLanes.Dot(values, fit.Moments!.Centres) + fit.Moments.MeanOffset);
+        return new CoxFit(
+            input, fit, values, DeterministicSum.Dot(values, fit.Moments!.Centres) + fit.Moments.MeanOffset);
     }
 
     private void Check(RegressionSettings other)
@@ -219,7 +221,7 @@ internal sealed class RegressionJob
     private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })
         .Warn(AnalysisFaults.EstimateMissing, "No term is left, so nothing was fitted.");
 
-    private JobResult WarnOfLostTreatment(State state, JobResult result) => result.ExpectEffects().Warn(
+    private JobResult WarnOfLostTreatment(AnalysisState state, JobResult result) => result.ExpectEffects().Warn(
         AnalysisFaults.EstimateMissing, $"The result has no effects, because '{Settings.Effects}' has a small group.",
         $"{Settings.Effects}");
 
@@ -227,12 +229,12 @@ internal sealed class RegressionJob
     {
         foreach (var model in Models)
             model.AddTo(Selection);
-        Plan.Model.Form.DeclareOutcome(Selection);
+        Plan.Model.Spec.DeclareOutcome(Selection);
         if (Plan.Weights is { } weights)
             NeedWeights(weights);
         _treatment?.AddTo(Selection);
         _subgroups?.AddTo(Selection, Settings.PatientsPerCoefficient);
-        ReferenceCentre.AddTo(Selection, Plan.Model);
+        ReferenceHospital.AddTo(Selection, Plan.Model);
         // A random intercept would reveal the mean of a small hospital.
         if (Plan.Model.Formula.HasRandomIntercept)
             Selection.LeaveOutSmallHospitals(Job.MinimumCount);
@@ -254,7 +256,7 @@ internal sealed class RegressionJob
     {
         if (HasLostAllTerms)
             return;
-        Plan.Model.Form.Check(counts);
+        Plan.Model.Spec.Check(counts);
         foreach (var model in Models)
         {
             var coefficients = model.ListCoefficients(model.CreateDesign(counts)).Count;
@@ -262,9 +264,9 @@ internal sealed class RegressionJob
                 throw model.Formula.Refuse(
                     "The formula has no coefficient for these patients.", "Add a term that varies.");
             var key = $"job.{model.Formula.Key}";
-            CoefficientRule.Check(coefficients, counts.Used, Settings.PatientsPerCoefficient, key);
+            EventsPerVariableRule.Check(coefficients, counts.Used, Settings.PatientsPerCoefficient, key);
         }
-        var needsSingleRows = Imputation is not null || Plan.Model.Form.NeedsSingleRows;
+        var needsSingleRows = Imputation is not null || Plan.Model.Spec.NeedsSingleRows;
         if (needsSingleRows && counts.HasSeveralRows)
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "where",
                 "Some patients have several rows, but this method takes each row for another patient.",

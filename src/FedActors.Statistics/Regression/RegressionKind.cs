@@ -41,12 +41,12 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
     {
         var settings = ReadSettings(job);
         var model = new RegressionPlan(settings, Families.Find(settings.Family), job.Columns, ModelChanges.None).Model;
-        if (model is not { Form.InverseLink: not null, Formula: { Strata.IsEmpty: true } formula })
+        if (model is not { Spec.InverseLink: not null, Formula: { Strata.IsEmpty: true } formula })
             return null;
         var terms = string.Join(" + ", formula.Inputs.Select(input => input.Name));
         var read = (model.Survival?.Values ?? [model.Outcome]).Concat(formula.Inputs);
         var score = Score.Declare($"{formula.Response}", terms, read.SelectMany(value => value.Columns), job);
-        return score with { Classes = model.Form is ClassForm ? model.Outcome.Levels : null };
+        return score with { Classes = model.Spec is CategoricalSpec ? model.Outcome.Levels : null };
     }
 
     protected override JobContext AddDefaults(RegressionSettings settings, JobContext job, Func<string, bool> isGiven)
@@ -58,12 +58,12 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
         return isDefault ? job.WithOwn(settings with { Errors = null }) : job;
     }
 
-    protected override IEnumerable<IdleSetting> ListIdleSettings(RegressionSettings settings, JobContext job)
+    protected override IEnumerable<UnusedSetting> ListIdleSettings(RegressionSettings settings, JobContext job)
     {
         var idle = base.ListIdleSettings(settings, job);
         if (!job.HasNoise)
             return idle;
-        return idle.Append(new IdleSetting(
+        return idle.Append(new UnusedSetting(
             "patients-per-coefficient", "no count of patients ends a job with noise", "set privacy.mode = off"));
     }
 
@@ -73,6 +73,6 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
         if (job.HasNoise)
             return NoisyRegression.Create(settings, family, job);
         var asked = new RegressionJob(settings, family, job);
-        return new Replanning(changes => asked.Change(changes).Compose());
+        return new SmallGroupReplanning(changes => asked.Change(changes).Compose());
     }
 }

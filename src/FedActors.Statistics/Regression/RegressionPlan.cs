@@ -24,9 +24,9 @@ internal sealed class RegressionPlan
         _settings = settings;
         var weights = ReadWeightKind();
         var formula = Formula.Parse(settings.Formula, "formula", dictionary).Change(changes);
-        var form = family.Bind(formula, ReadFamilyKeys());
-        var errors = ChooseErrors(family, form);
-        Model = new FormulaModel(formula, form) { Errors = errors, Weights = weights, L2 = settings.L2 };
+        var spec = family.Bind(formula, ReadFamilyKeys());
+        var errors = ChooseErrors(family, spec);
+        Model = new FormulaModel(formula, spec) { Errors = errors, Weights = weights, L2 = settings.L2 };
         if (settings.Weights is { } text)
             Weights = ExpressionText.Read(text, "weights", dictionary);
         if (settings.Propensity is { } propensity)
@@ -55,7 +55,7 @@ internal sealed class RegressionPlan
     {
         get
         {
-            var design = Model.Form.CreateDesign(
+            var design = Model.Spec.CreateDesign(
                 Model.Formula, variable => IsConstant(variable) ? [0] : FormulaModel.ListAllLevels(variable));
             return Model.ListCoefficients(design).Count > 0;
         }
@@ -66,11 +66,11 @@ internal sealed class RegressionPlan
 
     /// <summary>What officers must know of the models.</summary>
     /// <param name="further">The published numbers beside the coefficients.</param>
-    public Disclosure DescribeLimits(long further = 0)
+    public AnalysisLimits DescribeLimits(long further = 0)
     {
         var work = $"fits a regression ({_settings.Family})";
         var widest = Math.Max(WidestCoefficients.Count, Propensity?.WidestDesign.Columns.Length ?? 0);
-        return new Disclosure(MostRounds: 0) { Work = [work], MostCells = CellsOfCoefficient * widest + further };
+        return new AnalysisLimits(MaxRounds: 0) { Work = [work], MaxCells = CellsOfCoefficient * widest + further };
     }
 
     // Null if small groups have left nothing to weigh by.
@@ -92,10 +92,10 @@ internal sealed class RegressionPlan
         Reml = _settings.Reml,
     };
 
-    private StandardErrors ChooseErrors(RegressionFamily family, ModelForm form) =>
+    private StandardErrors ChooseErrors(RegressionFamily family, ModelSpec spec) =>
         (_settings.Errors ?? _settings.ChooseErrors(family)) switch
         {
-            ErrorMethod.Hc0 => form.RobustErrors,
+            ErrorMethod.Hc0 => spec.RobustErrors,
             ErrorMethod.Cluster => StandardErrors.Cluster,
             _ => StandardErrors.Model,
         };
@@ -128,7 +128,7 @@ internal sealed class RegressionPlan
             throw SettingFault.Forbid("errors", "propensity weights need robust errors, so write hc0 or cluster");
         if (Model is { Weights: WeightKind.Sampling, Errors: StandardErrors.Model })
             throw SettingFault.Forbid("errors", "sampling weights need robust errors, so write hc0 or cluster");
-        if (Model is { Survival: not null, Weights: WeightKind.Frequency } && Model.Errors == Model.Form.RobustErrors)
+        if (Model is { Survival: not null, Weights: WeightKind.Frequency } && Model.Errors == Model.Spec.RobustErrors)
             throw SettingFault.Forbid(
                 "errors", "a survival model would take each row for one patient, whatever its frequency");
     }

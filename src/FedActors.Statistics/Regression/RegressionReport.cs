@@ -11,7 +11,7 @@ namespace FedActors.Statistics.Regression;
 
 /// <summary>Publishes a regression: its <see cref="FormulaReport"/>, its methods, its labels and its predictor.
 /// </summary>
-internal sealed class RegressionReport(RegressionJob job, State state)
+internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
 {
     private readonly Design _design = job.Main.CreateDesign(state);
     private readonly CohortCounts _counts = job.Cohort.Read(state);
@@ -63,10 +63,10 @@ internal sealed class RegressionReport(RegressionJob job, State state)
 
     private IEnumerable<string> DescribeModel(FinishedFit finished)
     {
-        var form = Model.Form;
-        yield return $"We fitted {form.NameFitted(finished)}, {Model.Formula.Text}, by {form.Criterion}."
+        var spec = Model.Spec;
+        yield return $"We fitted {spec.NameFitted(finished)}, {Model.Formula.Text}, by {spec.Criterion}."
             + (IsPooled ? "" : " The same model gives the same estimates on the pooled rows.");
-        foreach (var sentence in form.Describe(_design).Concat(Model.DescribeTerms(_counts.ListLevels)))
+        foreach (var sentence in spec.Describe(_design).Concat(Model.DescribeTerms(_counts.ListLevels)))
             yield return sentence;
         if (job.Plan.Weights is { } weights)
             yield return $"Rows had the {EnumText.Of(Model.Weights)} weights {Labels.Quote(weights)}.";

@@ -76,7 +76,7 @@ public sealed record RegressionSettings(
     [Setting("binomial or poisson with (1 | hospital): the points of the quadrature.", Key = "nAGQ", Minimum = 1,
         Maximum = 25)]
     [Caption("Quadrature points")]
-    public int Nagq { get; init; } = FamilyKeys.UsualPoints;
+    public int Nagq { get; init; } = FamilyKeys.DefaultPoints;
 
     [Setting("gaussian with (1 | hospital): restricted maximum likelihood.", Key = "REML")]
     [Caption("Restricted maximum likelihood")]
@@ -122,7 +122,7 @@ public sealed record RegressionSettings(
     [Setting("The job ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
     [Caption("Fewest patients for each coefficient")]
-    public int PatientsPerCoefficient { get; init; } = CoefficientRule.UsualPatients;
+    public int PatientsPerCoefficient { get; init; } = EventsPerVariableRule.DefaultPatients;
 
     /// <summary>Null without propensity weights.</summary>
     public PropensitySettings? Propensity { get; init; }

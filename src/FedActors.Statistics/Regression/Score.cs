@@ -12,7 +12,7 @@ namespace FedActors.Statistics.Regression;
 /// </summary>
 /// <param name="Prediction">The mean outcome. For a target <c>Surv()</c>, it is the linear predictor.</param>
 /// <param name="Columns">What the columns of both texts mean.</param>
-public sealed record Score(string Target, string Prediction, ImmutableArray<ColumnMeaning> Columns)
+public sealed record Score(string Target, string Prediction, ImmutableArray<ColumnSemantics> Columns)
 {
     /// <summary>The function that joins the linear predictors of <see cref="Classes"/>.</summary>
     public const string Several = "cbind";
@@ -29,7 +29,7 @@ public sealed record Score(string Target, string Prediction, ImmutableArray<Colu
     public static Score Declare(string target, string prediction, IEnumerable<string> columns, JobContext job)
     {
         var dictionary = job.Columns;
-        var meanings = columns.Distinct().Select(column => ColumnMeaning.Of(dictionary.Find(column)!));
+        var meanings = columns.Distinct().Select(column => ColumnSemantics.Of(dictionary.Find(column)!));
         return new Score(target, prediction, [.. meanings]);
     }
 }

@@ -20,7 +20,7 @@ internal static class ScoreText
         JobResult result, FormulaModel model, Design design, IReadOnlyList<double?> values,
         Func<Variable, ImmutableArray<int>> levelsOf, JobContext job)
     {
-        if (model.Form.InverseLink is not { } inverse)
+        if (model.Spec.InverseLink is not { } inverse)
             return result;
         if (FittedRegression.Create(model, design, values, job) is { } fitted)
             result = result.WithPredictor(fitted);
@@ -31,15 +31,16 @@ internal static class ScoreText
             .Where(variable => CanHaveUnknownLevel(variable, levelsOf))
             .Select(variable => Design.WriteMembership(variable, levelsOf(variable))).ToList();
         var sums = values.Chunk(design.Columns.Length).Select(block => WriteSum(model, design, block)).ToList();
-        var prediction = model.Form switch
+        var prediction = model.Spec switch
         {
-            ClassForm => $"{Score.Several}({string.Join(", ", sums.Select(Restrict))})",
+            CategoricalSpec => $"{Score.Several}({string.Join(", ", sums.Select(Restrict))})",
             { Survival: not null } or { InverseLink: "" } => Restrict(sums[0]),
             _ => Restrict($"{inverse}({sums[0]})"),
         };
         var read = (model.Survival?.Values ?? [model.Outcome]).Concat(model.Formula.Inputs);
         var score = Score.Declare($"{model.Formula.Response}", prediction, read.SelectMany(one => one.Columns), job);
-        return result.WithScore(score with { Classes = model.Form is ClassForm ? NameClasses(model, design) : null });
+        return result.WithScore(
+            score with { Classes = model.Spec is CategoricalSpec ? NameClasses(model, design) : null });
 
         // A level that no patient had must not pass for the reference.
         string Restrict(string value) => known.Count == 0 ? value : $"ifelse({string.Join(" & ", known)}, {value}, NA)";

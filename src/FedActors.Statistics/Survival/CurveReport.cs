@@ -13,13 +13,13 @@ internal sealed class CurveReport
 {
     // All drawn curves share so many numbers, and so do all printed curves of a job without times.
     private const int SharedCells = 1000;
-    private const int LeastPoints = 3;
+    private const int MinPoints = 3;
 
     // A dense grid would show each event, which the drawn curves avoid.
-    private const int MostRoundedPoints = 13;
+    private const int MaxRoundedPoints = 13;
 
     // Of a time whose column declares no step.
-    private const double UsualStep = 1e-6;
+    private const double DefaultStep = 1e-6;
 
     private readonly SurvivalJob _survival;
     private readonly List<GroupSteps> _groups;
@@ -41,23 +41,23 @@ internal sealed class CurveReport
     private int Minimum => _survival.Job.MinimumCount;
 
     /// <summary>What the curves and their medians publish.</summary>
-    public static Disclosure DescribeLimits(SurvivalJob survival)
+    public static AnalysisLimits DescribeLimits(SurvivalJob survival)
     {
-        var points = survival.Grid?.Intervals ?? LeastPoints;
+        var points = survival.Grid?.Intervals ?? MinPoints;
         var cells = survival.Groups * ((long)survival.Causes * points * SurvivalPoint.Cells + MedianRow.Cells);
-        return new Disclosure(MostRounds: 0)
+        return new AnalysisLimits(MaxRounds: 0)
         {
-            MostCells = survival.Job.HasNoise ? cells : Math.Max(SharedCells, cells),
+            MaxCells = survival.Job.HasNoise ? cells : Math.Max(SharedCells, cells),
         };
     }
 
     public JobResult AddTo(JobResult result)
     {
-        var mostDrawn = ChooseMostDrawn();
+        var maxDrawn = ChooseMaxDrawn();
         foreach (var cause in ListCauses())
         {
             foreach (var curve in _curves)
-                result = AddCurve(result, curve, cause, mostDrawn);
+                result = AddCurve(result, curve, cause, maxDrawn);
         }
         result = _curves.Aggregate(result, WarnOfEarlyEnd);
         var present = Enumerable.Range(0, _groups.Count).Where(group => _groups[group].Patients > 0).ToList();
@@ -80,16 +80,16 @@ internal sealed class CurveReport
         if (_curves.Count == 0)
             return [];
         var perGroup = SharedCells / _survival.Groups - MedianRow.Cells;
-        var most = Math.Max(LeastPoints, perGroup / (_survival.Causes * SurvivalPoint.Cells));
+        var max = Math.Max(MinPoints, perGroup / (_survival.Causes * SurvivalPoint.Cells));
         var steps = _groups.SelectMany(group => group.Steps).ToList();
         var own = steps.Select(step => step.Time).Distinct().ToList();
         if (Minimum > 1)
-            most = Math.Min(most, MostRoundedPoints);
-        if (own.Count <= most && steps.TrueForAll(step => step.Patients >= Minimum))
+            max = Math.Min(max, MaxRoundedPoints);
+        if (own.Count <= max && steps.TrueForAll(step => step.Patients >= Minimum))
             return [.. own.Order()];
 
         var last = _curves.Max(curve => curve.Steps.FindReach(Minimum));
-        var distance = ListRoundDistances().First(one => last / one < most);
+        var distance = ListRoundDistances().First(one => last / one < max);
         var round = Enumerable.Range(1, (int)(last / distance))
             .Select(k => SurvivalOutcome.KeepTenDigits(k * distance));
         return [.. round.Where(time => time < last), last];
@@ -97,7 +97,7 @@ internal sealed class CurveReport
 
     private IEnumerable<double> ListRoundDistances()
     {
-        for (var unit = _survival.Outcome.Time.Step ?? UsualStep; ; unit *= 10)
+        for (var unit = _survival.Outcome.Time.Step ?? DefaultStep; ; unit *= 10)
         {
             yield return unit;
             yield return 2 * unit;
@@ -106,12 +106,12 @@ internal sealed class CurveReport
     }
 
     // The most points of one drawn curve. If all together have too many, only the longest curves lose some.
-    private int ChooseMostDrawn()
+    private int ChooseMaxDrawn()
     {
         const int Shared = SharedCells / DrawnPoint.Cells;
         var lengths = ListCauses().SelectMany(cause => _curves.Select(curve => ListDrawn(curve, cause).Count)).ToList();
         return Enumerable.Range(1, Shared)
-            .LastOrDefault(most => lengths.Sum(length => Math.Min(length, most)) <= Shared, 1);
+            .LastOrDefault(max => lengths.Sum(length => Math.Min(length, max)) <= Shared, 1);
     }
 
     private List<double> ListDrawn(Curve curve, int cause) =>
@@ -120,7 +120,7 @@ internal sealed class CurveReport
     private List<double> ListShown(Curve curve) =>
         [.. _times.Select(SurvivalOutcome.KeepTenDigits).TakeWhile(time => time <= curve.Steps.End)];
 
-    private JobResult AddCurve(JobResult result, Curve curve, int cause, int mostDrawn)
+    private JobResult AddCurve(JobResult result, Curve curve, int cause, int maxDrawn)
     {
         var isSurvival = _survival.Causes == 1;
         var name = isSurvival ? Name(curve) : $"{Name(curve)}; {_survival.NameCause(cause)}";
@@ -139,7 +139,7 @@ internal sealed class CurveReport
         }
 
         var times = ListDrawn(curve, cause);
-        var every = (times.Count + mostDrawn - 1) / mostDrawn;
+        var every = (times.Count + maxDrawn - 1) / maxDrawn;
         var drawn = times.Where((_, k) => (k + 1) % every == 0).Select(Find)
             .Select(value => new DrawnPoint(value.Time, value.Share, value.Bound().Low, value.Bound().High));
         var schema = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
@@ -176,7 +176,7 @@ internal sealed class CurveReport
         if (names.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {Minimum} patients has no curve and "
-            + $"no median: {ShortList.Quote(names)}. The log-rank test includes its patients. {SmallCounts.Remedies}",
+            + $"no median: {TruncatedList.Quote(names)}. The log-rank test includes its patients. {SmallCounts.Remedies}",
             _survival.ListTerms());
     }
 
@@ -185,7 +185,7 @@ internal sealed class CurveReport
         if (_groups.SelectMany(group => group.Steps).All(step => step.IsExact))
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The curves are not exact, because the patients "
-            + $"have more than about {TimeSearch.MostExactTimes:#,0} different times. Near times count as one. "
+            + $"have more than about {TimeSearch.MaxExactTimes:#,0} different times. Near times count as one. "
             + "Round the times for an exact curve.");
     }
 

@@ -21,10 +21,10 @@ internal sealed record GroupSteps(double Patients, ImmutableArray<TimeStep> Step
     /// <summary>The latest time that so many patients reach.</summary>
     public double FindReach(double patients)
     {
-        var place = Steps.Length - 1;
-        for (; patients > Steps[place].Patients; place--)
-            patients -= Steps[place].Patients;
-        return Steps[place].Time;
+        var index = Steps.Length - 1;
+        for (; patients > Steps[index].Patients; index--)
+            patients -= Steps[index].Patients;
+        return Steps[index].Time;
     }
 
     /// <summary>The time of every n-th event of a cause. Tied events can make a distance longer, but never shorter.

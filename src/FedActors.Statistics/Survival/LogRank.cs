@@ -16,23 +16,23 @@ namespace FedActors.Statistics.Survival;
 /// <summary>One sum gives the test for each cause. It holds no time of an event.</summary>
 internal sealed class LogRank(SurvivalJob survival) : IAnalysis
 {
-    public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["observed and expected events in each group"] };
+    public AnalysisLimits Limits { get; } = new(MaxRounds: 1) { Sums = ["observed and expected events in each group"] };
 
-    public VectorLengths Longest => VectorLengths.OfReals(survival.Causes * CauseLength);
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(survival.Causes * CauseLength);
 
     private int Groups => survival.Groups;
 
     // For one cause: observed events, expected events, and the covariance of their differences.
-    private int CauseLength => 2 * Groups + PackedUpper.Length(Groups);
+    private int CauseLength => 2 * Groups + PackedSymmetricMatrix.Length(Groups);
 
-    public Step? NextStep(State state) => state.Sums > 0
+    public Step? NextStep(AnalysisState state) => state.Sums > 0
         ? null
         : new SumStep("log-rank", survival.Job, TableQuestion.AskForReals(survival.Causes * CauseLength, Sum));
 
-    public State Update(State state, OpenSum sum) =>
-        state.With(new LogRankTotals(WideNumbers.Read(sum.Totals.AsSpan())!));
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
+        state.With(new LogRankTotals(MultiWordEncoding.Read(sum.Totals.AsSpan())!));
 
-    public JobResult Finish(State state, JobResult result)
+    public JobResult Finish(AnalysisState state, JobResult result)
     {
         var small = result.SmallCounts;
         var patients = survival.CountGroups(state);
@@ -45,7 +45,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             var expected = totals[Groups..(2 * Groups)];
             var name = survival.Causes > 1 ? $"log-rank: {survival.NameCause(cause)}" : "log-rank";
             var test = Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
-                (i, j) => totals[2 * Groups + PackedUpper.Locate(Groups, i, j)]);
+                (i, j) => totals[2 * Groups + PackedSymmetricMatrix.Locate(Groups, i, j)]);
             result = result.Add(test);
             if (test.Df < groups.Count - 1)
                 result = result.Warn(AnalysisFaults.EstimateMissing, $"The test '{name}' does not compare all groups. "
@@ -57,7 +57,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             // A group that meets no other expects exactly its own events. That is a count, and no estimate.
             double PublishExpected(int group)
             {
-                if (totals[2 * Groups + PackedUpper.Locate(Groups, group, group)] == 0)
+                if (totals[2 * Groups + PackedSymmetricMatrix.Locate(Groups, group, group)] == 0)
                     return small.Round(expected[group]);
                 return small.Screen(expected[group], patients[group]);
             }
@@ -106,7 +106,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             var share = atRisk[i] / all;
             sums[Groups + i] += events * share;
             for (var j = i; j < Groups; j++)
-                sums[2 * Groups + PackedUpper.Locate(
+                sums[2 * Groups + PackedSymmetricMatrix.Locate(
                     Groups, i, j)] += spread * share * ((i == j ? 1 : 0) - atRisk[j] / all);
         }
     }

@@ -1,8 +1,8 @@
 //  Kaplan-Meier curves from noisy counts
 //      A patient adds 1 to one cell of her group: censored or dead in an interval, or observed until the last time.
 //      Negative counts stay, so the noise has the mean 0.
-//  Error:    the delta method. A cell's variance is its count plus that of the noise. Without noise, this is
-//            Greenwood's formula.
+//  Error: the delta method. A cell's variance is its count plus that of the noise. Without differential privacy, this
+//            is Greenwood's formula.
 
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
@@ -16,7 +16,7 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.Survival;
 
-/// <summary>The analysis <c>survival</c> with noise.</summary>
+/// <summary>The analysis <c>survival</c> with differential privacy.</summary>
 internal sealed class NoisyCurves
 {
     // A point needs so many times the noise of the patients who are observed beyond it.
@@ -57,11 +57,12 @@ internal sealed class NoisyCurves
     public IEnumerable<IAnalysis> ListParts()
     {
         var cells = _cohort.CreateQuestion(_survival.Groups * GroupLength, () => new CellsQuery(_grid, GroupLength));
-        var counts = new RepeatedSum(_cohort, "curves", TimeSearch.Sums, _ => cells) { Longest = new(cells.Length) };
+        var counts =
+            new RepeatedSum(_cohort, "curves", TimeSearch.Sums, _ => cells) { MaxVectorLengths = new(cells.Length) };
         var limits = CurveReport.DescribeLimits(_survival);
         return
         [
-            _cohort, _survival.Description, counts, new Publication(limits, Publish),
+            _cohort, _survival.Description, counts, new PublicationStage(limits, Publish),
         ];
     }
 
@@ -78,8 +79,8 @@ internal sealed class NoisyCurves
             var later = cells[(at + 2)..];
             var atRisk = cells[at..].Sum();
             var surviving = atRisk - cells[at + 1];
-            var least = Math.Max(minimum, ObservedPerNoise * noise * Math.Sqrt(later.Length));
-            if (Math.Min(later.Sum(), Math.Min(atRisk, surviving)) < least)
+            var min = Math.Max(minimum, ObservedPerNoise * noise * Math.Sqrt(later.Length));
+            if (Math.Min(later.Sum(), Math.Min(atRisk, surviving)) < min)
                 yield break;
             survival *= surviving / atRisk;
             for (var cell = at; cell < cells.Length; cell++)
@@ -100,12 +101,12 @@ internal sealed class NoisyCurves
             + "times.")
         : result;
 
-    private PatientNeed MeasureNeed(double noise) => new(
+    private RequiredSampleSize MeasureNeed(double noise) => new(
         "for a noise that is smaller than the sampling error at the last time",
         _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * ObservedPerNoise * noise),
         _survival.Groups * _grid.Intervals * noise * noise);
 
-    private JobResult Publish(State state, JobResult result)
+    private JobResult Publish(AnalysisState state, JobResult result)
     {
         var (totals, noise) = RepeatedSum.Read(state)!;
         var groups = totals.Chunk(GroupLength).ToList();

@@ -18,7 +18,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
     // A mean and a difference, each with its error, two ends and a p-value.
     private const int CellsOfGroup = 10;
 
-    public long MostCells => CellsOfGroup * survival.Groups;
+    public long MaxCells => CellsOfGroup * survival.Groups;
 
     public JobResult AddTo(JobResult result, List<GroupSteps> all)
     {
@@ -50,7 +50,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
         if (early.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "No patient was observed until "
-            + $"{NumberText.Of(end)} in {ShortList.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
+            + $"{NumberText.Of(end)} in {TruncatedList.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
             + "its last value, so its restricted mean can be too high. Lower rmean.", survival.ListTerms());
     }
 }

@@ -16,7 +16,7 @@ namespace FedActors.Statistics.Survival;
 internal sealed class SurvivalJob
 {
     private const string Key = "formula";
-    private const int MostGroups = 50;
+    private const int MaxGroups = 50;
 
     private readonly Grouping _grouping;
     private readonly double? _rmean;
@@ -33,8 +33,8 @@ internal sealed class SurvivalJob
         if (!Formula.Offsets.IsEmpty)
             throw Formula.Refuse("Curves have no offset.", "Remove it.");
         _grouping = new Grouping(Key, [.. Formula.Variables.Select(BindGroup)]) { Role = GroupRole.Counted };
-        if (_grouping.Cells > MostGroups)
-            throw Formula.Refuse($"The formula makes more than {MostGroups} groups.", "Use fewer terms.");
+        if (_grouping.Cells > MaxGroups)
+            throw Formula.Refuse($"The formula makes more than {MaxGroups} groups.", "Use fewer terms.");
         _rmean = settings.Rmean;
         if (_rmean is not null && job.HasNoise)
             throw NoiseFaults.RefuseUnproven("rmean", "a restricted mean", "Remove the key, and compare the curves.");
@@ -43,7 +43,7 @@ internal sealed class SurvivalJob
         if (!settings.Times.IsEmpty)
             Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
         SelectRows();
-        Cohort = new CountCohort(job, Selection) { Check = CheckCounts };
+        Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts };
     }
 
     public JobContext Job { get; }
@@ -57,7 +57,7 @@ internal sealed class SurvivalJob
 
     public Selection Selection { get; } = new();
 
-    public CountCohort Cohort { get; }
+    public CohortCountStage Cohort { get; }
 
     /// <summary>All combinations of the terms' levels, also empty ones.</summary>
     public int Groups => (int)_grouping.Cells;
@@ -70,26 +70,26 @@ internal sealed class SurvivalJob
 
     /// <summary>The part that says what the job does.</summary>
     public IAnalysis Description =>
-        new Publication(new(MostRounds: 0) { Work = ["compares survival"] }, Describe);
+        new PublicationStage(new(MaxRounds: 0) { Work = ["compares survival"] }, Describe);
 
     private Variable Status => new(Outcome.Event);
 
-    /// <summary>The job without noise.</summary>
-    public Sequence Compose()
+    /// <summary>The job without differential privacy.</summary>
+    public AnalysisSequence Compose()
     {
         var search = new TimeSearch(this);
         var means = _rmean is { } end ? new RestrictedMeans(this, end) : null;
         var limits = CurveReport.DescribeLimits(this);
         List<IAnalysis> parts =
         [
-            Cohort, new CheckHospitals(Job, Cohort), Description, search,
-            new Publication(limits with { MostCells = Math.Max(limits.MostCells, means?.MostCells ?? 0) }, Publish),
+            Cohort, new DataCheckStage(Job, Cohort), Description, search,
+            new PublicationStage(limits with { MaxCells = Math.Max(limits.MaxCells, means?.MaxCells ?? 0) }, Publish),
         ];
         if (Groups > 1)
             parts.Add(new LogRank(this));
-        return new Sequence(parts);
+        return new AnalysisSequence(parts);
 
-        JobResult Publish(State state, JobResult result)
+        JobResult Publish(AnalysisState state, JobResult result)
         {
             var groups = search.Read(state);
             result = new CurveReport(this, groups).AddTo(result);
@@ -111,10 +111,11 @@ internal sealed class SurvivalJob
     }
 
     /// <summary>The patients of each series of <see cref="ListSeries"/>.</summary>
-    public double[] CountSeries(State state) => Cohort.Read(state).Read([.. _grouping.Variables, Status]);
+    public double[] CountSeries(AnalysisState state) => Cohort.Read(state).Read([.. _grouping.Variables, Status]);
 
     /// <summary>The group of each record.</summary>
-    public int[] FindGroups(Records records) => Array.ConvertAll(BindGroup().Evaluate(records), group => (int)group);
+    public int[] FindGroups(PatientRecords records) =>
+        Array.ConvertAll(BindGroup().Evaluate(records), group => (int)group);
 
     /// <summary>The number of a row's group, from 0.</summary>
     public Expression BindGroup() => _grouping.Variables.Select(variable => variable.Value).Aggregate(
@@ -122,10 +123,10 @@ internal sealed class SurvivalJob
         (group, next) => Expression.Combine(ValueKind.Number, x => x[0] * next.Levels.Length + x[1], group, next));
 
     /// <summary>The patients of each group.</summary>
-    public double[] CountGroups(State state) => Cohort.Read(state).Read(_grouping.Variables);
+    public double[] CountGroups(AnalysisState state) => Cohort.Read(state).Read(_grouping.Variables);
 
     /// <summary>The causes that a patient has.</summary>
-    public IEnumerable<int> ListCauses(State state) =>
+    public IEnumerable<int> ListCauses(AnalysisState state) =>
         Causes == 1 ? [1] : Cohort.Read(state).ListLevels(Status).Remove(0);
 
     /// <summary>As R names it: <c>arm=A, sex=F</c>.</summary>
@@ -198,7 +199,7 @@ internal sealed class SurvivalJob
                     + "event)."));
     }
 
-    private JobResult Describe(State state, JobResult result)
+    private JobResult Describe(AnalysisState state, JobResult result)
     {
         result = AddNames(result) with { Formula = Formula.Text };
         result = result.Explain(

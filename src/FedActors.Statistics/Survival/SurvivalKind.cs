@@ -19,7 +19,7 @@ public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
     protected override IAnalysis Create(SurvivalSettings settings, JobContext job)
     {
         if (job.HasNoise)
-            return new Sequence(new NoisyCurves(new SurvivalJob(settings, job)).ListParts());
+            return new AnalysisSequence(new NoisyCurves(new SurvivalJob(settings, job)).ListParts());
         return new SurvivalJob(settings, job).Compose();
     }
 }

@@ -29,12 +29,12 @@ internal sealed record TimeRange(int Series, long Low, long High)
     /// <param name="ranges">By series and time. They do not overlap.</param>
     public static int Find(List<TimeRange> ranges, TimedPatient patient)
     {
-        var place = ranges.BinarySearch(new TimeRange(patient.Series, patient.Tick, patient.Tick), ByEnd);
-        if (place < 0)
-            place = ~place;
-        var holdsHer = place < ranges.Count && ranges[place].Series == patient.Series
-            && ranges[place].Low <= patient.Tick;
-        return holdsHer ? place : -1;
+        var index = ranges.BinarySearch(new TimeRange(patient.Series, patient.Tick, patient.Tick), ByEnd);
+        if (index < 0)
+            index = ~index;
+        var holdsHer = index < ranges.Count && ranges[index].Series == patient.Series
+            && ranges[index].Low <= patient.Tick;
+        return holdsHer ? index : -1;
     }
 
     /// <summary>Its parts, in their order and without their patients.</summary>

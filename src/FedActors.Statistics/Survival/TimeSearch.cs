@@ -15,27 +15,27 @@ namespace FedActors.Statistics.Survival;
 /// <summary>Counts the patients of each series in ever shorter ranges of time.</summary>
 internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 {
-    /// <inheritdoc cref="Disclosure.Sums"/>
+    /// <inheritdoc cref="AnalysisLimits.Sums"/>
     public const string Sums = "counts of patients by group, outcome and interval of time";
 
     /// <summary>A curve tells apart at least so many times, counted in each series.</summary>
-    public const int MostExactTimes = 50_000;
+    public const int MaxExactTimes = 50_000;
 
-    private const int MostParts = 64, Room = 1 << 15;
+    private const int MaxParts = 64, Room = 1 << 15;
 
     // A part also has the hospitals that know it, and both halves of their ticks.
     private const int HospitalsAt = 1, UpperAt = 2, LowerAt = 3, Width = 4;
     private const int HalfBits = 32;
 
-    public Disclosure Limits { get; } = new(MostRounds: 60)
+    public AnalysisLimits Limits { get; } = new(MaxRounds: 60)
     {
         Sums = [$"{Sums}, down to each patient's exact time"],
     };
 
-    public VectorLengths Longest => new(Room);
+    public MaxVectorLengths MaxVectorLengths => new(Room);
 
     /// <summary>The steps of each group, after this part.</summary>
-    public List<GroupSteps> Read(State state)
+    public List<GroupSteps> Read(AnalysisState state)
     {
         var steps = state.Find<Ranges>()!.All.OrderBy(range => range.Time).ToLookup(
             range => range.Series / survival.Classes,
@@ -44,7 +44,7 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         return [.. sizes.Select((patients, group) => new GroupSteps(patients, [.. steps[group]]))];
     }
 
-    public State Start(State before)
+    public AnalysisState Start(AnalysisState before)
     {
         var sizes = survival.CountGroups(before);
         var last = TimedPatient.ToTick(double.MaxValue);
@@ -54,15 +54,15 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         return before.With(new Ranges([.. ranges]));
     }
 
-    public Step? NextStep(State state)
+    public Step? NextStep(AnalysisState state)
     {
-        if (state.Sums >= Limits.MostRounds || Plan(state) is not { Parts: [_, ..] parts })
+        if (state.Sums >= Limits.MaxRounds || Plan(state) is not { Parts: [_, ..] parts })
             return null;
         var question = TableQuestion.AskForCounts(parts.Count * Width, patients => Count(parts, patients));
         return new SumStep("curves", survival.Job, question);
     }
 
-    public State Update(State state, OpenSum sum)
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var (divided, parts) = Plan(state);
         var counted = parts.Zip(sum.Totals.Chunk(Width)).Where(one => one.Second[0] > 0)
@@ -71,18 +71,18 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         return state.With(new Ranges([.. Sort(all)]));
     }
 
-    public JobResult Finish(State state, JobResult result) => result;
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
 
     private static IEnumerable<TimeRange> Sort(IEnumerable<TimeRange> ranges) =>
         ranges.OrderBy(range => range.Series).ThenBy(range => range.Low);
 
     // The fullest ranges come first, in case the job runs out of room.
-    private static Division Plan(State state)
+    private static Division Plan(AnalysisState state)
     {
         var all = state.Find<Ranges>()!.All;
         var divided = new HashSet<TimeRange>();
         var parts = new List<TimeRange>();
-        var mayGrow = all.Length <= MostExactTimes;
+        var mayGrow = all.Length <= MaxExactTimes;
         var open = all.Where(range => mayGrow && !range.IsOneTick);
         foreach (var range in open.OrderByDescending(range => range.Patients))
         {
@@ -97,7 +97,7 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 
     private static IEnumerable<long> ListEnds(TimeRange range)
     {
-        var parts = Math.Clamp(range.Patients, 2, MostParts);
+        var parts = Math.Clamp(range.Patients, 2, MaxParts);
         var ticks = (Int128)range.High - range.Low + 1;
         for (var part = 1; part < parts; part++)
             yield return range.Low + (long)(ticks * part / parts) - 1;
@@ -121,10 +121,10 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
         var counts = new double[parts.Count * Width];
         foreach (var patient in survival.ListSeries(patients))
         {
-            var place = TimeRange.Find(parts, patient);
-            if (place < 0)
+            var index = TimeRange.Find(parts, patient);
+            if (index < 0)
                 continue;
-            var own = counts.AsSpan(place * Width, Width);
+            var own = counts.AsSpan(index * Width, Width);
             own[0]++;
             own[HospitalsAt] = 1;
             own[UpperAt] = patient.Tick >> HalfBits;

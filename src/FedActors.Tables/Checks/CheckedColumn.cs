@@ -60,21 +60,21 @@ internal sealed class CheckedColumn
         HasProfile ? NumberProfile.Add(sample, sample.Read(_expression)) : null;
 
     /// <summary>Reads the column of all used patients.</summary>
-    public OwnColumn Inspect(Records used, NumberProfile? profile)
+    public LocalColumn Inspect(PatientRecords used, NumberProfile? profile)
     {
-        var (least, most) = _expression.Open(used.Table).FindEnds(used);
-        return new OwnColumn(profile, least, most);
+        var (min, max) = _expression.Open(used.Table).FindEnds(used);
+        return new LocalColumn(profile, min, max);
     }
 
     /// <summary>The answer of each test, the most telling one first. A test that finds nothing gives null.</summary>
     /// <param name="own">This hospital's counts of the column.</param>
     /// <param name="others">The total of <see cref="Profile"/>, without this hospital's part.</param>
-    public IEnumerable<DataFinding?> Compare(OwnData data, WatchedCounts own, OwnColumn values, double[] others)
+    public IEnumerable<DataFinding?> Compare(LocalData data, WatchedCounts own, LocalColumn values, double[] others)
     {
         var given = new Proportion(own.Given, data.Counts.Candidates);
         var givenByOthers = new Proportion(_all.Given, data.Totals.Candidates).Without(given);
         if (IsEmpty(given, givenByOthers, data.Chance))
-            yield return new DataFinding(Difference.Empty,
+            yield return new DataFinding(DataDiscrepancy.Empty,
                 $"{given} of the patients here have a value, and {givenByOthers} at the other hospitals.");
         if (_all.Used.Others == 0)
         {
@@ -93,26 +93,26 @@ internal sealed class CheckedColumn
 
     private Expression Indicate(int level) => _expression.Test(value => value == level);
 
-    private static DataFinding? FindOutliers(OwnColumn all, double[] sample)
+    private static DataFinding? FindOutliers(LocalColumn all, double[] sample)
     {
         var sorted = sample.Where(value => !double.IsNaN(value)).Order().ToList();
         if (sorted.Count < EnoughPatients)
             return null;
         // The sample can miss a single far value.
-        sorted[0] = all.Least;
+        sorted[0] = all.Min;
         sorted[^1] = all.Most;
         if (!NumberChecks.HasFarGroup(sorted) && !NumberChecks.HaveTwoScales(sorted))
             return null;
-        return new DataFinding(Difference.Outliers, "Look at the smallest and the largest values.");
+        return new DataFinding(DataDiscrepancy.Outliers, "Look at the smallest and the largest values.");
     }
 }
 
 /// <summary>What a hospital knows when it compares itself with the others.</summary>
 /// <param name="Counts">Its own part of the first sum.</param>
 /// <param name="Totals">The first sum.</param>
-internal sealed record OwnData(
-    Records Used, PatientSample Sample, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Chance);
+internal sealed record LocalData(
+    PatientRecords Used, PatientSample Sample, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Chance);
 
 /// <summary>The values of one column at one hospital.</summary>
-/// <param name="Least">Of all used patients; NaN if none has a value.</param>
-internal sealed record OwnColumn(NumberProfile? Profile, double Least, double Most);
+/// <param name="Min">Of all used patients; NaN if none has a value.</param>
+internal sealed record LocalColumn(NumberProfile? Profile, double Min, double Most);

@@ -15,7 +15,7 @@ public readonly record struct Correlation(double Patients, double Weighted)
     private const int EnoughPatients = 10;
 
     // A smaller difference of two correlations is no large difference, however many patients there are.
-    private const double LeastDifference = 0.15;
+    private const double MinDifference = 0.15;
 
     // A relation has gone if at most this share of it is left.
     private const double Remnant = 0.25;
@@ -37,7 +37,7 @@ public readonly record struct Correlation(double Patients, double Weighted)
         var second = Standardise(Array.ConvertAll(rows, row => y[row]));
         if (first is null || second is null)
             return default;
-        return new Correlation(patients, patients * EightLanes.Dot(first, second) / rows.Length);
+        return new Correlation(patients, patients * DeterministicSum.Dot(first, second) / rows.Length);
     }
 
     /// <summary>The values in deviations from their mean; 0 for a missing one. Null if they do not vary.</summary>
@@ -57,7 +57,7 @@ public readonly record struct Correlation(double Patients, double Weighted)
     public bool IsReal(SignificanceLevel chance) => Math.Abs(Value) > chance.JointCriticalZ * Error;
 
     /// <summary>Whether it is clearly below 0.</summary>
-    public bool IsNegative(SignificanceLevel chance) => IsReal(chance) && Value < -LeastDifference / 2;
+    public bool IsNegative(SignificanceLevel chance) => IsReal(chance) && Value < -MinDifference / 2;
 
     /// <summary>Whether the others' relation is reversed here, or has gone.</summary>
     public bool Contradicts(Correlation others, SignificanceLevel chance)
@@ -65,9 +65,9 @@ public readonly record struct Correlation(double Patients, double Weighted)
         if (Patients == 0 || !others.IsReal(chance))
             return false;
         var aligned = Math.Sign(others.Value) * Value;
-        var leastOfOthers = Math.Abs(others.Value) - chance.JointCriticalZ * others.Error;
-        return aligned + chance.JointCriticalZ * Error < Remnant * leastOfOthers
-            && Math.Abs(others.Value) - aligned > LeastDifference;
+        var minOfOthers = Math.Abs(others.Value) - chance.JointCriticalZ * others.Error;
+        return aligned + chance.JointCriticalZ * Error < Remnant * minOfOthers
+            && Math.Abs(others.Value) - aligned > MinDifference;
     }
 
     /// <summary>Null unless the outcomes contradict the scores.</summary>
@@ -78,7 +78,7 @@ public readonly record struct Correlation(double Patients, double Weighted)
         var correlation = Measure(scores, outcomes, patients);
         return correlation.IsNegative(chance)
             ? new DataFinding(
-                Difference.Contradiction, $"Here, its correlation with the model's score is {correlation}.")
+                DataDiscrepancy.Contradiction, $"Here, its correlation with the model's score is {correlation}.")
             : null;
     }
 

@@ -14,13 +14,13 @@ namespace FedActors.Tables.Checks;
 internal sealed class DataComparison
 {
     // Nobody reads a longer list.
-    private const int MostNamed = 30;
+    private const int MaxNamed = 30;
 
     private readonly Selection _selection;
     private readonly List<CheckedColumn> _columns;
     private readonly OutcomeRelations _relations;
     private readonly EventTimes? _times;
-    private readonly ConditionalWeakTable<JobPatients, OwnMoments> _own = [];
+    private readonly ConditionalWeakTable<JobPatients, LocalMoments> _own = [];
 
     public DataComparison(Selection selection, CohortCounts totals, int minimumCount)
     {
@@ -54,14 +54,14 @@ internal sealed class DataComparison
     private IEnumerable<string> OutcomeColumns => _selection.Outcome?.Columns ?? [];
 
     /// <summary>The lengths of both sums if no group is too small for a comparison.</summary>
-    public static VectorLengths MeasureLongest(Selection selection)
+    public static MaxVectorLengths MeasureMaxLengths(Selection selection)
     {
         var columns = selection.Watched;
         var profiles = columns.Count(column => column.Type != ColumnType.Category) * (long)NumberProfile.Length;
         var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
-        var relations = Correlation.Length * OutcomeRelations.CountMostOutcomes(selection) * features;
-        return VectorLengths.OfReals(profiles + relations + EventTimes.MeasureLongest(selection))
-            .Join(new VectorLengths(MeasureFlags(columns.Length)));
+        var relations = Correlation.Length * OutcomeRelations.CountMaxOutcomes(selection) * features;
+        return MaxVectorLengths.OfReals(profiles + relations + EventTimes.MeasureMaxLengths(selection))
+            .Join(new MaxVectorLengths(MeasureFlags(columns.Length)));
     }
 
     /// <summary>One hospital's moments.</summary>
@@ -76,8 +76,8 @@ internal sealed class DataComparison
         var counts = new CohortCounts(_selection, _selection.CountPatients(patients));
         var chance = new SignificanceLevel((double)Totals.Hospitals * _columns.Count);
         var measured = _own.GetValue(patients, Measure);
-        var data = new OwnData(_selection.Apply(patients), measured.Sample, counts, Totals, chance);
-        List<OwnColumn> columns = [.. _columns.Select((one, k) => one.Inspect(data.Used, measured.Profiles[k]))];
+        var data = new LocalData(_selection.Apply(patients), measured.Sample, counts, Totals, chance);
+        List<LocalColumn> columns = [.. _columns.Select((one, k) => one.Inspect(data.Used, measured.Profiles[k]))];
         double[] others = [.. moments.Zip(measured.Numbers, (all, own) => all - own)];
         var findings = Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], others, patients.IsChecked);
         var flags = new double[Flags];
@@ -93,7 +93,7 @@ internal sealed class DataComparison
             flags[patients.IsChecked(own) ? Places + k : k] = 1;
         }
         foreach (var (k, column) in columns.Index())
-            flags[VaryingAt + k] = column.Least < column.Most ? 1 : 0;
+            flags[VaryingAt + k] = column.Min < column.Most ? 1 : 0;
         return flags;
     }
 
@@ -114,7 +114,8 @@ internal sealed class DataComparison
         return ReportFindings(result, marked, areChecked: true);
     }
 
-    private static int CountPlaces(int columns) => columns * Difference.OfColumns.Count + Difference.OfOutcome.Count;
+    private static int CountPlaces(int columns) =>
+        columns * DataDiscrepancy.OfColumns.Count + DataDiscrepancy.OfOutcome.Count;
 
     private static int MeasureFlags(int columns) => 2 * CountPlaces(columns) + columns;
 
@@ -124,22 +125,24 @@ internal sealed class DataComparison
         : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}. So the "
             + "units of a comparison by such a column are the hospitals, and not their patients.", columns);
 
-    private static string Quote(IEnumerable<string> columns) => ShortList.Quote(columns, MostNamed);
+    private static string Quote(IEnumerable<string> columns) => TruncatedList.Quote(columns, MaxNamed);
 
-    private IEnumerable<Place> ListPlaces() => Difference.OfOutcome.Select(kind => new Place(Column: null, kind))
-        .Concat(_columns.SelectMany(column => Difference.OfColumns.Select(kind => new Place(column.Name, kind))));
+    private IEnumerable<Place> ListPlaces() => DataDiscrepancy.OfOutcome.Select(kind => new Place(Column: null, kind))
+        .Concat(_columns.SelectMany(column => DataDiscrepancy.OfColumns.Select(kind => new Place(column.Name, kind))));
 
-    private OwnMoments Measure(JobPatients patients)
+    private LocalMoments Measure(JobPatients patients)
     {
         var used = _selection.Apply(patients);
         var sample = new PatientSample(used);
         var profiles = _columns.ConvertAll(column => column.Profile(sample));
         var ofColumns = profiles.SelectMany(profile => profile?.ToNumbers() ?? []);
-        return new OwnMoments(sample, profiles, [.. ofColumns, .. _relations.Sum(sample), .. _times?.Sum(used) ?? []]);
+        return new LocalMoments(
+            sample, profiles, [.. ofColumns, .. _relations.Sum(sample), .. _times?.Sum(used) ?? []]);
     }
 
     private Findings Compare(
-        OwnData data, List<OwnColumn> columns, double[] ownRelations, double[] others, Func<OwnFinding, bool> isChecked)
+        LocalData data, List<LocalColumn> columns, double[] ownRelations, double[] others,
+        Func<LocalFinding, bool> isChecked)
     {
         var relations = others[RelationsAt..TimesAt];
         var times = others[TimesAt..];
@@ -148,11 +151,11 @@ internal sealed class DataComparison
         var doubtful = ofColumns.Where(one => !isChecked(one.Value.DescribeColumn(one.Key, Outcome))).ToDictionary();
         var ofOutcome = _times?.Compare(data, times, doubtful)
             ?? _relations.CompareOutcome(data, relations, doubtful.Keys.ToHashSet());
-        // The finding of the outcome explains its shares.
+        // The state part that is written by the outcome explains its shares.
         foreach (var column in OutcomeColumns.Where(_ => ofOutcome is not null))
         {
             var kind = ofColumns.GetValueOrDefault(column)?.Kind;
-            if (kind == Difference.Mirrored || kind == Difference.Shares)
+            if (kind == DataDiscrepancy.Mirrored || kind == DataDiscrepancy.Shares)
                 ofColumns.Remove(column);
         }
         foreach (var (column, finding) in _relations.CompareColumns(ownRelations, relations, data.Chance))
@@ -161,7 +164,7 @@ internal sealed class DataComparison
     }
 
     private Dictionary<string, DataFinding> CompareColumns(
-        OwnData data, List<OwnColumn> columns, double[] others, Func<string, Difference, bool> isExplained)
+        LocalData data, List<LocalColumn> columns, double[] others, Func<string, DataDiscrepancy, bool> isExplained)
     {
         var findings = new Dictionary<string, DataFinding>();
         var at = 0;
@@ -181,13 +184,13 @@ internal sealed class DataComparison
     private JobResult ReportFindings(JobResult result, Dictionary<Place, double> raised, bool areChecked)
     {
         var groups = raised.Keys.Where(place => !raised.Keys.Any(other => IsEcho(place, other)))
-            .GroupBy(place => (place.Kind, Hospitals: place.Kind == Difference.Shares ? 0 : raised[place]));
+            .GroupBy(place => (place.Kind, Hospitals: place.Kind == DataDiscrepancy.Shares ? 0 : raised[place]));
         foreach (var same in groups)
         {
             var names = same.Select(place => place.Column).OfType<string>().ToList();
             var subject = names.Count switch
             {
-                0 => Difference.NameOutcome(Outcome),
+                0 => DataDiscrepancy.NameOutcome(Outcome),
                 1 => Quote(names),
                 _ => $"each of {Quote(names)}",
             };
@@ -199,7 +202,7 @@ internal sealed class DataComparison
     // Sound hospitals notice unlike shares too. So this kind counts only if no hospital has found its cause.
     private bool IsEcho(Place place, Place cause)
     {
-        if (place.Kind != Difference.Shares || cause.Kind == Difference.Shares)
+        if (place.Kind != DataDiscrepancy.Shares || cause.Kind == DataDiscrepancy.Shares)
             return false;
         if (cause.Column is null)
             return OutcomeColumns.Contains(place.Column);
@@ -221,7 +224,7 @@ internal sealed class DataComparison
                 + $"They need {CheckedColumn.EnoughPatients} patients with a value, and no small group.";
         if (_relations.LacksOutcome)
             yield return "The check of the columns' relation to the outcome did not run. It needs an outcome with at "
-                + $"most {OutcomeRelations.MostClasses} classes, and no small one.";
+                + $"most {OutcomeRelations.MaxClasses} classes, and no small one.";
         if (_selection.Time is not null && _times is null)
             yield return "The check of event and censoring did not run. It needs at least "
                 + $"{EventTimes.EnoughPatients} patients with each, and no small group.";
@@ -240,10 +243,10 @@ internal sealed class DataComparison
     }
 
     // A hospital's part of the first of the two sums.
-    private sealed record OwnMoments(PatientSample Sample, List<NumberProfile?> Profiles, double[] Numbers);
+    private sealed record LocalMoments(PatientSample Sample, List<NumberProfile?> Profiles, double[] Numbers);
 
     // The meaning of one flag. That of the outcome has no column.
-    private sealed record Place(string? Column, Difference Kind);
+    private sealed record Place(string? Column, DataDiscrepancy Kind);
 
     private sealed record Findings(Dictionary<string, DataFinding> OfColumns, DataFinding? OfOutcome)
     {

@@ -22,10 +22,10 @@ internal sealed class EventTimes
     public const int EnoughPatients = 10;
 
     // More causes count as one.
-    private const int MostEndings = 8;
+    private const int MaxEndings = 8;
 
     // Sound hospitals with other patients seldom differ by this factor in their early events.
-    private const double LeastHazardRatio = 2.5;
+    private const double MinHazardRatio = 2.5;
 
     // A swap must leave at most this part of the misfit.
     private const double Remnant = 1.0 / 3;
@@ -48,7 +48,8 @@ internal sealed class EventTimes
     public int Length => FollowUp.Measure(_endings);
 
     /// <summary>The most that <see cref="Length"/> can be.</summary>
-    public static int MeasureLongest(Selection selection) => selection.Time is null ? 0 : FollowUp.Measure(MostEndings);
+    public static int MeasureMaxLengths(Selection selection) =>
+        selection.Time is null ? 0 : FollowUp.Measure(MaxEndings);
 
     /// <summary>Null if the outcome has no time, or if too few patients have the event or are censored.</summary>
     public static EventTimes? Plan(Selection selection, CohortCounts totals, int minimum)
@@ -56,7 +57,7 @@ internal sealed class EventTimes
         if (selection is not { Time: not null, Event: { } happened })
             return null;
         var small = new SmallCounts(Math.Max(EnoughPatients, minimum));
-        if (selection.Causes is { Value.Levels.Length: <= MostEndings } causes
+        if (selection.Causes is { Value.Levels.Length: <= MaxEndings } causes
             && !totals.Read(causes).Any(small.IsSmall))
             return new EventTimes(selection, causes.Value, causes.Value.Levels.Length);
         var hasBothEndings = Math.Min(totals.WithEvent, totals.Used - totals.WithEvent) >= small.Minimum;
@@ -64,15 +65,15 @@ internal sealed class EventTimes
     }
 
     /// <summary>One hospital's part of the sum.</summary>
-    public double[] Sum(Records used) => FollowUp.Add(ListPatients(used), _endings).ToNumbers();
+    public double[] Sum(PatientRecords used) => FollowUp.Add(ListPatients(used), _endings).ToNumbers();
 
     /// <summary>Null unless this hospital's events seem to be its censored times, or another cause.</summary>
     /// <param name="ofOthers">The total of <see cref="Sum"/>, without this hospital's part.</param>
     /// <param name="findings">Those of the hospital's columns.</param>
-    public DataFinding? Compare(OwnData data, double[] ofOthers, IReadOnlyDictionary<string, DataFinding> findings)
+    public DataFinding? Compare(LocalData data, double[] ofOthers, IReadOnlyDictionary<string, DataFinding> findings)
     {
         // With another unit of time, the others' hazard predicts nothing here.
-        if (ListTimeColumns().Any(column => findings.GetValueOrDefault(column)?.Kind == Difference.Far))
+        if (ListTimeColumns().Any(column => findings.GetValueOrDefault(column)?.Kind == DataDiscrepancy.Far))
             return null;
         var own = FollowUp.Add(ListPatients(data.Used), _endings);
         var others = FollowUp.Read(ofOthers);
@@ -80,9 +81,10 @@ internal sealed class EventTimes
         {
             var early = own.CountEarly(others, cause, ending: cause);
             var rivals = Enumerable.Range(0, _endings).Select(ending => own.CountEarly(others, cause, ending));
-            var hasBetterFit = rivals.Any(rival => rival.Misfit < Remnant * early.Misfit);
+            var hasBetterFit = rivals.Any(rival => rival.Mismatch < Remnant * early.Mismatch);
             if (IsLarge(early) && early.IsReal(data.Chance) && hasBetterFit)
-                return new DataFinding(Difference.Timing, "Up to the other hospitals' median time of an event, there "
+                return new DataFinding(
+                    DataDiscrepancy.Timing, "Up to the other hospitals' median time of an event, there "
                     + $"are about {Write(early.Observed)} events here. "
                     + $"The others' hazard predicts {Write(early.Expected)}.");
         }
@@ -90,13 +92,13 @@ internal sealed class EventTimes
         if (!isReversed || HasOtherLength(own, others, ChangesOrder)
             || !own.Order.Contradicts(others.Order, data.Chance))
             return null;
-        return new DataFinding(Difference.Timing,
+        return new DataFinding(DataDiscrepancy.Timing,
             $"The correlation of event and time is {own.Order} here, and {others.Order} at the other hospitals.");
     }
 
     /// <summary>Gives a test of whether this hospital's follow-up explains a finding in a column.</summary>
     /// <inheritdoc cref="Compare" path="/param[@name='ofOthers']"/>
-    public Func<string, Difference, bool> Explain(OwnData data, double[] ofOthers)
+    public Func<string, DataDiscrepancy, bool> Explain(LocalData data, double[] ofOthers)
     {
         var patients = ListPatients(data.Used);
         var own = FollowUp.Add(patients, _endings);
@@ -107,21 +109,21 @@ internal sealed class EventTimes
         var eventsFollowLength = own.MeanTime < others.MeanTime == own.EventShare < others.EventShare;
         return (column, kind) =>
         {
-            if (kind == Difference.Heap && ListTimeColumns().Contains(column))
+            if (kind == DataDiscrepancy.Heap && ListTimeColumns().Contains(column))
                 return EndsAtOneTime(patients);
-            if (!hasSameHazard || kind == Difference.Empty || kind == Difference.Outliers)
+            if (!hasSameHazard || kind == DataDiscrepancy.Empty || kind == DataDiscrepancy.Outliers)
                 return false;
             if (!ListTimeColumns().Contains(column))
                 return hasOtherLength && eventsFollowLength && ListEventColumns().Contains(column);
             // A hospital without a heap notices that of a fixed end of follow-up at another one.
-            return hasOtherLength || kind == Difference.Shares;
+            return hasOtherLength || kind == DataDiscrepancy.Shares;
         };
     }
 
     private static string Write(double events) =>
         NumberText.Of(NumberText.Round(Math.Round(events), DataFinding.Digits));
 
-    private static bool IsLarge(EarlyEvents early) => early.Misfit > Math.Log(LeastHazardRatio);
+    private static bool IsLarge(EarlyEvents early) => early.Mismatch > Math.Log(MinHazardRatio);
 
     private static bool HasOtherLength(FollowUp own, FollowUp others, double factor) =>
         Math.Abs(Math.Log(own.MeanTime / others.MeanTime)) > Math.Log(factor);
@@ -146,7 +148,7 @@ internal sealed class EventTimes
     private IEnumerable<string> ListTimeColumns() => _selection.Time!.Columns.Except(_selection.Entry?.Columns ?? []);
 
     // The rows of a patient are periods of her follow-up.
-    private List<FollowedPatient> ListPatients(Records used)
+    private List<FollowedPatient> ListPatients(PatientRecords used)
     {
         var times = _selection.Time!.Evaluate(used);
         var entries = _selection.Entry?.Evaluate(used) ?? new double[times.Length];

@@ -16,10 +16,10 @@ internal readonly record struct FollowedPatient(double Time, int Ending);
 internal readonly record struct EarlyEvents(double Observed, double Expected, double OfOthers)
 {
     // Keeps the ratio of a few events near 1.
-    private const double Cushion = 2;
+    private const double SafetyMargin = 2;
 
     /// <summary>The size of the logarithm of observed over expected.</summary>
-    public double Misfit => Math.Abs(Math.Log((Observed + Cushion) / (Expected + Cushion)));
+    public double Mismatch => Math.Abs(Math.Log((Observed + SafetyMargin) / (Expected + SafetyMargin)));
 
     /// <summary>Whether chance cannot explain the difference. The root of a count has an error of one half.</summary>
     public bool IsReal(SignificanceLevel chance) =>
@@ -40,7 +40,7 @@ internal sealed record FollowUp(PowerSums[] Endings, double Time, Correlation Or
     private const double EulerGamma = 0.5772156649;
 
     // Times that are all equal get this deviation of their logarithms.
-    private const double LeastDeviation = 0.01;
+    private const double MinDeviation = 0.01;
 
     /// <summary>NaN without patients.</summary>
     public double MeanTime => Time / Patients;
@@ -84,7 +84,7 @@ internal sealed record FollowUp(PowerSums[] Endings, double Time, Correlation Or
 
     // The logarithm of a Weibull time has a Gumbel distribution. All times below are logarithms.
     private static double FindScale(PowerSums times) =>
-        Math.Max(LeastDeviation, times.Deviation) * Math.Sqrt(6) / Math.PI;
+        Math.Max(MinDeviation, times.Deviation) * Math.Sqrt(6) / Math.PI;
 
     private static double FindQuantile(PowerSums times, double share) =>
         times.Mean + FindScale(times) * (EulerGamma + Math.Log(-Math.Log(1 - share)));

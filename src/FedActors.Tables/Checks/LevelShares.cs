@@ -16,7 +16,7 @@ internal sealed class LevelShares
     private const double RareFactor = 5;
 
     // In log odds. Shares of 27 and 73 % differ this much from their swapped form. Real hospitals often differ by less.
-    private const double LeastSwap = 2;
+    private const double MinSwap = 2;
 
     // A swap must leave at most this part of the difference.
     private const double Remnant = 0.25;
@@ -42,15 +42,15 @@ internal sealed class LevelShares
     {
         if (Array.FindAll(_levels, level => level.Own.Count > 0) is [var only]
             && chance.IsAbsent(only.Own.Rest, only.Others.Rest))
-            return new DataFinding(Difference.Constant, $"{only}");
+            return new DataFinding(DataDiscrepancy.Constant, $"{only}");
         foreach (var (k, first) in _levels.Index())
         {
             if (Array.Find(_levels[..k], second => IsMirrored(first, second, chance)) is { } mirrored)
-                return new DataFinding(Difference.Mirrored, $"{mirrored} {first}");
+                return new DataFinding(DataDiscrepancy.Mirrored, $"{mirrored} {first}");
         }
         var unlike = Array.Find(
             _levels, level => IsRare(level.Own, level.Others, chance) || IsRare(level.Others, level.Own, chance));
-        return unlike is null ? null : new DataFinding(Difference.Shares, $"{unlike}");
+        return unlike is null ? null : new DataFinding(DataDiscrepancy.Shares, $"{unlike}");
     }
 
     /// <summary>Compares the shares of 0 and of 1 in a column of numbers. These are the usual defaults, and a score or
@@ -59,10 +59,10 @@ internal sealed class LevelShares
     {
         var levels = (Level[])[CompareValue("0", ColumnSizes.Yes), CompareValue("1", ColumnSizes.No)];
         if (Array.Find(levels, level => IsRare(level.Others, level.Own, chance)) is { } heap)
-            return new DataFinding(Difference.Heap, $"{heap}");
+            return new DataFinding(DataDiscrepancy.Heap, $"{heap}");
         // If several hospitals have the heap, only those without it notice.
         var lacked = Array.Find(levels, level => IsRare(level.Own, level.Others, chance));
-        return lacked is null ? null : new DataFinding(Difference.Shares, $"{lacked}");
+        return lacked is null ? null : new DataFinding(DataDiscrepancy.Shares, $"{lacked}");
 
         Level CompareValue(string name, int unequal)
         {
@@ -86,7 +86,7 @@ internal sealed class LevelShares
         var error = Math.Sqrt(cells.Sum(count => 1 / count));
         var distance = Math.Abs(own - others);
         var distanceIfSwapped = Math.Abs(own + others);
-        return distance > Math.Max(LeastSwap, chance.CriticalZ * error) && distanceIfSwapped < Remnant * distance;
+        return distance > Math.Max(MinSwap, chance.CriticalZ * error) && distanceIfSwapped < Remnant * distance;
     }
 
     private sealed record Level(string Name, Proportion Own, Proportion Others)

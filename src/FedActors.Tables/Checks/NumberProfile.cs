@@ -18,7 +18,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     public const int Length = 2 * PowerSums.Length + 3;
 
     // A heap holds this share of the patients more than the others' heaps, and this many times their share.
-    private const double LeastHeap = 0.05, HeapFactor = 2.5;
+    private const double MinHeap = 0.05, HeapFactor = 2.5;
 
     // A score or a count has a frequent value at every hospital. A heap is this many times as frequent as that.
     private const double ModeFactor = 2;
@@ -72,18 +72,18 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
         var isConstant = Mode.Total == 0;
         if (isConstant && chance.IsAbsent(new Proportion(0, Values.Patients), others.Mode.Rest))
             yield return new DataFinding(
-                Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
+                DataDiscrepancy.Constant, $"All patients here have the value {Write(MostFrequent)}.");
         if (HasHeap(others, chance))
             yield return new DataFinding(
-                Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
+                DataDiscrepancy.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
         if (LiesFar(others, chance))
-            yield return new DataFinding(Difference.Far,
+            yield return new DataFinding(DataDiscrepancy.Far,
                 $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, DataFinding.Digits))} here, and "
                 + $"{NumberText.Of(NumberText.Round(others.Values.Mean, DataFinding.Digits))} at the other hospitals.");
         // If most hospitals have the heap, only those without it notice.
-        if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(LeastHeap, chance.BoundAbove(Mode)))
+        if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(MinHeap, chance.BoundAbove(Mode)))
             yield return new DataFinding(
-                Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");
+                DataDiscrepancy.Shares, "Other hospitals have a heap at one value, and this one has none.");
     }
 
     private static string Write(double value) => NumberText.Of(value);
@@ -118,7 +118,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     private bool HasHeap(NumberProfile others, SignificanceLevel chance)
     {
         var isPeak = Mode.Count >= Peak * (Mode.Count - Excess);
-        var isLarge = Heap.Value >= Math.Max(others.Heap.Value + LeastHeap, HeapFactor * others.Heap.Value);
+        var isLarge = Heap.Value >= Math.Max(others.Heap.Value + MinHeap, HeapFactor * others.Heap.Value);
         var isOwn = Mode.Value >= ModeFactor * others.Mode.Value;
         return isPeak && isLarge && isOwn && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
     }

@@ -12,10 +12,10 @@ namespace FedActors.Tables.Checks;
 internal sealed class OutcomeRelations
 {
     /// <summary>An outcome with more classes would make the sum long.</summary>
-    public const int MostClasses = 8;
+    public const int MaxClasses = 8;
 
     // A correlation counts in the others' model from this many standard errors on.
-    private const double LeastErrors = 2;
+    private const double MinErrors = 2;
 
     private readonly List<Feature> _features;
     private readonly List<Func<PatientSample, double[]>> _outcomes = [];
@@ -28,7 +28,7 @@ internal sealed class OutcomeRelations
         if (selection.Outcome is not { } outcome)
             return;
         var hasSmallGroup = HasSmallGroup(outcome, totals, minimum);
-        LacksOutcome = hasSmallGroup || outcome.Levels.Length > MostClasses;
+        LacksOutcome = hasSmallGroup || outcome.Levels.Length > MaxClasses;
         if (hasSmallGroup)
             return;
         foreach (var value in Split(outcome))
@@ -44,7 +44,7 @@ internal sealed class OutcomeRelations
     public int Length => Correlation.Length * _outcomes.Count * _features.Count;
 
     /// <summary>The most numbers that stand for the outcome.</summary>
-    public static int CountMostOutcomes(Selection selection)
+    public static int CountMaxOutcomes(Selection selection)
     {
         if (selection.Outcome is not { } outcome)
             return 0;
@@ -63,13 +63,13 @@ internal sealed class OutcomeRelations
         from outcome in Read(own).Zip(Read(others))
         from one in _features.Zip(outcome.First, outcome.Second)
         where one.Second.Contradicts(one.Third, chance)
-        select (one.First.Column, new DataFinding(Difference.Relation,
+        select (one.First.Column, new DataFinding(DataDiscrepancy.Relation,
             $"Its correlation with the outcome is {one.Second} here, and {one.Third} at the other hospitals."));
 
     /// <summary>Tests the others' model on this hospital's patients; null if they agree with it.</summary>
     /// <inheritdoc cref="CompareColumns" path="/param[@name='others']"/>
     /// <param name="faulty">Columns with another finding. They would make a sound outcome look wrong.</param>
-    public DataFinding? CompareOutcome(OwnData data, double[] others, IReadOnlySet<string> faulty)
+    public DataFinding? CompareOutcome(LocalData data, double[] others, IReadOnlySet<string> faulty)
     {
         foreach (var (read, correlations) in _outcomes.Zip(Read(others)))
         {
@@ -92,7 +92,7 @@ internal sealed class OutcomeRelations
     private static IEnumerable<Expression> Split(Expression outcome) => outcome.Levels.Length switch
     {
         <= 2 => [outcome],
-        <= MostClasses => outcome.Levels.Select((_, level) => outcome.Test(value => value == level)),
+        <= MaxClasses => outcome.Levels.Select((_, level) => outcome.Test(value => value == level)),
         _ => [],
     };
 
@@ -106,7 +106,7 @@ internal sealed class OutcomeRelations
     private static double[] Score(PatientSample sample, List<(Feature Feature, Correlation Weight)> model)
     {
         var scores = new double[sample.Records.Rows.Length];
-        var terms = model.Where(term => Math.Abs(term.Weight.Value) > LeastErrors * term.Weight.Error);
+        var terms = model.Where(term => Math.Abs(term.Weight.Value) > MinErrors * term.Weight.Error);
         foreach (var (feature, weight) in terms)
         {
             foreach (var (row, value) in (Correlation.Standardise(sample.Read(feature.Value)) ?? []).Index())

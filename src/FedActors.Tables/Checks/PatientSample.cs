@@ -7,19 +7,19 @@ namespace FedActors.Tables.Checks;
 /// so more patients would add nothing but time.</summary>
 internal sealed class PatientSample
 {
-    private const int MostPatients = 4096;
+    private const int MaxPatients = 4096;
 
-    public PatientSample(Records used)
+    public PatientSample(PatientRecords used)
     {
         // The order of the records depends only on their content, so a simulation and a node take the same sample.
-        var stride = 1 + used.Count / MostPatients;
-        int[] places = [.. Enumerable.Range(0, used.Rows.Length).Where(i => used.Patients[i] % stride == 0)];
-        Records = new Records(
-            used.Table, Array.ConvertAll(places, i => used.Rows[i]),
-            [.. places.Select(i => used.Patients[i] / stride)]);
+        var stride = 1 + used.Count / MaxPatients;
+        int[] indices = [.. Enumerable.Range(0, used.Rows.Length).Where(i => used.Patients[i] % stride == 0)];
+        Records = new PatientRecords(
+            used.Table, Array.ConvertAll(indices, i => used.Rows[i]),
+            [.. indices.Select(i => used.Patients[i] / stride)]);
     }
 
-    public Records Records { get; }
+    public PatientRecords Records { get; }
 
     /// <summary>One number for each row; NaN if it is missing. A category gives the number of its level.</summary>
     public double[] Read(Expression expression) => expression.Columns.Any(name => Records.Table.Find(name) is null)

@@ -31,9 +31,9 @@ public static class DeclaredTarget
         if (target.Kind != OutcomeKind.Real || target.Scale is not null)
             return target;
         // The script predicts in the units of the column. Only the hospitals' counts need a scale.
-        var least = columns[0].Minimum ?? 0;
-        var most = columns[0].Maximum ?? least;
-        return target with { Centre = least / 2 + most / 2, Scale = most > least ? most / 2 - least / 2 : 1 };
+        var min = columns[0].Minimum ?? 0;
+        var max = columns[0].Maximum ?? min;
+        return target with { Centre = min / 2 + max / 2, Scale = max > min ? max / 2 - min / 2 : 1 };
     }
 
     /// <summary>The target with its kind, unit and classes.</summary>

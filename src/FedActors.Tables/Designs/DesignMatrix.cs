@@ -58,7 +58,7 @@ public sealed class DesignMatrix
     /// <summary>The places of a category's levels in the model, with the reference first.</summary>
     public ImmutableArray<int> ListLevels(Variable variable)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         var declared = variable.Value.Levels;
         var names = _categories[variable.Name].FirstOrDefault()?.Levels ?? declared;
         return [.. names.Select(name => declared.IndexOf(name)).Where(level => level >= 0)];
@@ -86,13 +86,14 @@ public sealed class DesignMatrix
                 selection.LeaveOutLevels(found.Value, category.Small);
         }
         foreach (var column in _design.Files)
-            selection.Keep($"the file in '{column}' is missing or unreadable", TargetRows.HasValue(column), warns: true);
+            selection.Keep(
+                $"the file in '{column}' is missing or unreadable", TargetRows.HasValue(column), warns: true);
         return NeedTerms(selection);
     }
 
     /// <summary>The rows of a model: the design matrix, filled and scaled.</summary>
     /// <param name="values">Receives the matrix. Owned by the table from now on.</param>
-    public PatientTable Tabulate(Records records, Outcomes outcomes, ArraySegment<double> values)
+    public PatientTable Tabulate(PatientRecords records, Outcomes outcomes, ArraySegment<double> values)
     {
         var features = _design.Features;
         if (!features.IsEmpty)

@@ -6,7 +6,7 @@ namespace FedActors.Tables.Designs;
 /// <summary>Tells the owner of a table which of its cells a model reads otherwise than she may expect. Each note is
 /// one sentence.</summary>
 /// <param name="design">Decided.</param>
-public sealed class InputNotes(ModelDesign design, Records records)
+public sealed class InputNotes(ModelDesign design, PatientRecords records)
 {
     private const int FarDeviations = 10, EnoughRows = 20;
 

@@ -39,7 +39,8 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
     public static TargetSettings ReadTarget(string formula)
     {
-        var source = new Source(formula, "formula", "Write the outcome, ~ and the terms: died ~ arm * sex + age.");
+        var source =
+            new ExpressionSource(formula, "formula", "Write the outcome, ~ and the terms: died ~ arm * sex + age.");
         if (Parser.Read(source) is not { Token.Text: "~", Arguments: [var response, _] })
             throw source.Refuse(0, "The formula has no ~ between its outcome and its terms.");
         if (!response.Calls("Surv"))
@@ -74,7 +75,7 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
         foreach (var column in named)
         {
             characters += Measure(column);
-            ReadingBudget.Reserve(BytesOfCharacter * characters);
+            ParsingBudget.Reserve(BytesOfCharacter * characters);
         }
         return named;
 

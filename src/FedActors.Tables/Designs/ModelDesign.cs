@@ -52,7 +52,7 @@ public sealed record ModelDesign(TargetPlan Target)
     public ImmutableArray<string> Files { get; init; } = [];
 
     /// <summary>The variables that the terms read.</summary>
-    public ImmutableArray<Definition> Variables { get; init; } = [];
+    public ImmutableArray<NamedExpression> Variables { get; init; } = [];
 
     /// <summary>The terms of the <see cref="Formula"/> that have no coefficient, because of a small group.</summary>
     public ImmutableArray<string> LeftOut { get; init; } = [];
@@ -111,7 +111,7 @@ public sealed record ModelDesign(TargetPlan Target)
     {
         var asked = (this with { LeftOut = [] }).Bind(dictionary);
         var names = FillsMissing ? [.. Inputs] : asked.ListNames().ToList();
-        var variables = new List<Definition>();
+        var variables = new List<NamedExpression>();
         // A variable can only use earlier ones.
         foreach (var variable in dictionary.Entries.OfType<DerivedColumn>().Reverse())
         {

@@ -11,9 +11,11 @@ public static class ModelRows
     /// <summary>The records that have every value that the design needs.</summary>
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
     /// <param name="onlyLearnable">Whether to leave out a record whose target the model cannot learn. A trainer does
-    /// so, because a refusal would reveal that record. Without noise, the job's first sum reports such records.</param>
-    public static Records Usable(
-        this Records records, ModelDesign design, IDictionary<string, int>? leftOut = null, bool onlyLearnable = false)
+    /// so, because a refusal would reveal that record. Without differential privacy, the job's first sum reports such
+    /// records.</param>
+    public static PatientRecords Usable(
+        this PatientRecords records, ModelDesign design, IDictionary<string, int>? leftOut = null,
+        bool onlyLearnable = false)
     {
         var selection = onlyLearnable ? design.Matrix.Learnable : design.Matrix.Usable;
         var kept = selection.Keep(records);
@@ -29,13 +31,13 @@ public static class ModelRows
     /// <param name="records">As <see cref="Usable"/> returns them.</param>
     /// <param name="where">The query, for faults.</param>
     /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used.</exception>
-    public static PatientTable Tabulate(this ModelDesign design, Records records, string where) =>
+    public static PatientTable Tabulate(this ModelDesign design, PatientRecords records, string where) =>
         design.Tabulate([records], where)[0];
 
     /// <summary>The inputs and outcomes of several sets of records. The tables share one array, so
     /// <see cref="PatientTable.Concat"/> joins them without a copy.</summary>
-    /// <inheritdoc cref="Tabulate(ModelDesign, Records, string)"/>
-    public static PatientTable[] Tabulate(this ModelDesign design, IReadOnlyList<Records> records, string where)
+    /// <inheritdoc cref="Tabulate(ModelDesign, PatientRecords, string)"/>
+    public static PatientTable[] Tabulate(this ModelDesign design, IReadOnlyList<PatientRecords> records, string where)
     {
         var width = design.Features.Length;
         ArraySegment<double> free = new double[records.Sum(one => (long)one.Rows.Length) * width];
@@ -50,15 +52,15 @@ public static class ModelRows
     }
 
     /// <summary>The inputs of patients whose outcome is not known. The outcomes of the table mean nothing.</summary>
-    public static PatientTable TabulateInputs(this ModelDesign design, Records records)
+    public static PatientTable TabulateInputs(this ModelDesign design, PatientRecords records)
     {
         var values = new double[(long)records.Rows.Length * design.Features.Length];
         return design.Matrix.Tabulate(records, Outcomes.Real(new double[records.Rows.Length]), values);
     }
 
     /// <summary>The target of these records, as the model sees it.</summary>
-    /// <inheritdoc cref="Tabulate(ModelDesign, Records, string)"/>
-    public static Outcomes ReadOutcomes(this TargetPlan target, Records records, string where)
+    /// <inheritdoc cref="Tabulate(ModelDesign, PatientRecords, string)"/>
+    public static Outcomes ReadOutcomes(this TargetPlan target, PatientRecords records, string where)
     {
         if (target.Kind == OutcomeKind.Nothing)
             return Outcomes.None(records.Rows.Length);
@@ -78,14 +80,14 @@ public static class ModelRows
         };
     }
 
-    private static Outcomes ReadLabels(TargetPlan target, Records records)
+    private static Outcomes ReadLabels(TargetPlan target, PatientRecords records)
     {
         var columns = target.Columns.Select(name => records.Table.Find(name)!).ToList();
         var labels = records.Rows.SelectMany(row => columns.Select(label => label.Number(row)));
         return Outcomes.SeveralLabels([.. labels], columns.Count);
     }
 
-    private static Outcomes ReadSurvival(TargetPlan target, Records records)
+    private static Outcomes ReadSurvival(TargetPlan target, PatientRecords records)
     {
         var entries = target.Start is { } start ? Read(start) : null;
         return Outcomes.Survival(Read(target.Time), Read(target.Event), strata: null, entries);

@@ -7,7 +7,7 @@ public static class SettingFault
 {
     /// <param name="key">Below <c>job</c>.</param>
     public static Fault Describe(FaultNumber number, string key, string what, string fix) =>
-        new(number, PeerText.Safe(what), PeerText.Safe($"job.{key}"), fix);
+        new(number, UntrustedText.Safe(what), UntrustedText.Safe($"job.{key}"), fix);
 
     /// <inheritdoc cref="Describe"/>
     public static FaultException Refuse(FaultNumber number, string key, string what, string fix) =>
@@ -20,8 +20,8 @@ public static class SettingFault
     /// <summary>Throws the first few faults, if there are any. A hostile job has thousands.</summary>
     public static void ThrowIfAny(IEnumerable<Fault> faults)
     {
-        const int MostFaults = 5;
-        if (faults.Take(MostFaults).ToList() is [_, ..] found)
+        const int MaxFaults = 5;
+        if (faults.Take(MaxFaults).ToList() is [_, ..] found)
             throw new FaultException(found);
     }
 }

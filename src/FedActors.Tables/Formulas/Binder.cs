@@ -15,9 +15,9 @@ namespace FedActors.Tables.Formulas;
 
 /// <summary>Checks syntax against a dictionary, and turns it into an <see cref="Expression"/>. Every method throws
 /// FA-1070 with the place of a fault.</summary>
-public sealed class Binder(Source source, DataDictionary dictionary)
+public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
 {
-    public const int MostLevels = 50;
+    public const int MaxLevels = 50;
 
     private static readonly Dictionary<string, Func<double, double>> Functions = new()
     {
@@ -52,7 +52,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     // Some calls look at an argument twice. Nested, they would double the work with each level.
     private readonly ConcurrentDictionary<Syntax, Expression> _bound = new(ReferenceEqualityComparer.Instance);
 
-    public Source Source => source;
+    public ExpressionSource Source => source;
 
     public DataDictionary Dictionary => dictionary;
 
@@ -60,7 +60,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
 
     public Expression Bind(Syntax syntax)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         if (_bound.TryGetValue(syntax, out var known))
             return known;
         var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
@@ -122,10 +122,11 @@ public sealed class Binder(Source source, DataDictionary dictionary)
             return expression with { Kind = ValueKind.Category, Levels = ["0", "1"], Column = null };
         if (expression.Kind != ValueKind.Number)
             return expression;
-        var values = expression.Outcomes ?? Cuts.ListValues(expression.Column, MostLevels) ?? throw source.Refuse(at,
+        var values = expression.Outcomes ?? CutPoints.ListValues(expression.Column, MaxLevels)
+            ?? throw source.Refuse(at,
             $"'{expression.Name}' is a number, but a category is needed here.",
             "Write I(age >= 80) or cut(age, c(0, 60, 120)). Or declare it with a range of at most "
-            + $"{MostLevels} steps, or as a category.");
+            + $"{MaxLevels} steps, or as a category.");
         return expression.AsCategory(values);
     }
 
@@ -142,7 +143,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
             throw DataDictionary.RefuseUnknownHospitals($"job.{source.Key}");
         if (DataDictionary.IsReserved(name))
             throw source.Refuse(syntax, $"'{name}' has a special meaning, and no job can read it.", "Leave it out.");
-        var nearest = NearestName.Of(name, dictionary.Entries.Select(entry => entry.Name));
+        var nearest = SpellingSuggestion.Of(name, dictionary.Entries.Select(entry => entry.Name));
         throw source.Refuse(syntax, $"The dictionary declares no number, category or boolean '{name}'.",
             nearest is null ? null : $"Did you mean '{nearest}'?");
     }
@@ -167,8 +168,8 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         var ends = ReadKnots(call.Arguments[labels.IndexOf("Boundary.knots")]);
         if (ends is not [var low, var high] || knots[0] <= low || knots[^1] >= high)
             throw source.Refuse(call, "The knots must lie between two different Boundary.knots.", Form);
-        if (knots.Length > NaturalSpline.MostKnots || knots.Distinct().Count() < knots.Length)
-            throw source.Refuse(call, $"A spline has up to {NaturalSpline.MostKnots} different knots.", Form);
+        if (knots.Length > NaturalSpline.MaxKnots || knots.Distinct().Count() < knots.Length)
+            throw source.Refuse(call, $"A spline has up to {NaturalSpline.MaxKnots} different knots.", Form);
         return (Expression.Read(column) with { HasArithmetic = true }, new NaturalSpline(low, knots, high));
 
         double[] ReadKnots(Syntax list) => [.. ListItems(list).Select(knot => ReadCut(column, knot)).Order()];
@@ -270,7 +271,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
                 _ => part.Outcomes!.Append(double.NaN), double[] (before, next) => [.. before, next]);
         double[] values = [.. cases.Select(function).Where(value => !double.IsNaN(value)).Distinct().Order()];
         var areExact = Array.TrueForAll(values, value => double.IsFinite(value) && value == (float)value);
-        return values.Length <= MostLevels && areExact ? values : null;
+        return values.Length <= MaxLevels && areExact ? values : null;
     }
 
     private Expression BindIsMissing(Syntax call)
@@ -342,7 +343,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     {
         if (!side.IsCall || Bind(side) is not { Kind: ValueKind.Category } category)
             return BindColumn(side);
-        return DerivedColumn.Declare(new Definition(category.Name, category.Name), new Variable(category));
+        return DerivedColumn.Declare(new NamedExpression(category.Name, category.Name), new Variable(category));
     }
 
     /// <summary>The values of <c>c(...)</c>. A single value or a range is a list too.</summary>
@@ -352,15 +353,15 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         var values = new List<Syntax>();
         foreach (var item in items)
         {
-            values.AddRange(WholeRange.Expand(item));
-            ReadingBudget.ReserveList(values.Count);
+            values.AddRange(IntegerRange.Expand(item));
+            ParsingBudget.ReserveList(values.Count);
         }
         return [.. values];
     }
 
     private double ReadValue(DeclaredColumn column, Syntax value)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         if (column.Type == ColumnType.Number)
             return ReadCut(column, value);
         if (column.Type == ColumnType.Boolean)
@@ -371,7 +372,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         if (column.Values.Contains(text))
             return column.Values.IndexOf(text);
         var what = $"'{text}' is not a declared value of '{column.Name}'.";
-        if (LookAlikes.Find(text, column.Values, mayQuote: true) is { } alike)
+        if (Homoglyphs.Find(text, column.Values, mayQuote: true) is { } alike)
             what += $" It looks like one, but has {alike.Describe()}.";
         throw source.Refuse(value, what, $"The values are: {string.Join(", ", column.Values)}.");
     }
@@ -392,8 +393,8 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         if (digits.Token.Kind != TokenKind.Number)
             throw source.Refuse(value, $"The text needs a number here, but has '{value with { Label = "" }}'.");
         var text = isNegative ? $"-{digits.Token.Text}" : digits.Token.Text;
-        if (Cuts.Check(column, text) is { } objection)
-            throw source.Refuse(value, objection.What, objection.Fix);
-        return Cuts.Read(text);
+        if (CutPoints.Check(column, text) is { } refusal)
+            throw source.Refuse(value, refusal.What, refusal.Fix);
+        return CutPoints.Read(text);
     }
 }

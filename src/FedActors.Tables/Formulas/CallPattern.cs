@@ -18,7 +18,7 @@ internal sealed class CallPattern(string written, string here)
         return Match(Written, call, arguments) ? Fill(Here, arguments, call.At) : null;
     }
 
-    private static Syntax Parse(string text) => Parser.ReadAsWritten(new Source(text, Key: "", Example: ""));
+    private static Syntax Parse(string text) => Parser.ReadAsWritten(new ExpressionSource(text, Key: "", Example: ""));
 
     private static bool Match(Syntax pattern, Syntax syntax, Dictionary<string, Syntax> arguments)
     {

@@ -15,7 +15,7 @@ internal sealed class CategoryBinder(Binder binder)
 
     private const string RelevelForm = "Write relevel(factor(stage), ref = 'late'), with the value in quotes.";
 
-    private Source Source => binder.Source;
+    private ExpressionSource Source => binder.Source;
 
     /// <summary>Whether this is a text, or a choice that can give one.</summary>
     public static bool GivesText(Syntax syntax) => ListTexts(syntax).Any();
@@ -29,8 +29,8 @@ internal sealed class CategoryBinder(Binder binder)
         var column = binder.BindColumn(input);
         double[] breaks =
             [.. binder.ListItems(list).Select(one => ReadInfinity(one) ?? binder.ReadCut(column, one)).Order()];
-        if (breaks.Length is < 3 or > Binder.MostLevels || breaks.Distinct().Count() < breaks.Length)
-            throw Source.Refuse(list, $"cut() needs 3 to {Binder.MostLevels} different breaks. They cannot follow "
+        if (breaks.Length is < 3 or > Binder.MaxLevels || breaks.Distinct().Count() < breaks.Length)
+            throw Source.Refuse(list, $"cut() needs 3 to {Binder.MaxLevels} different breaks. They cannot follow "
                 + "from the patients.", CutForm);
 
         var intervals = new CutIntervals(breaks, ReadSwitch(right) ?? true, ReadSwitch(lowest) ?? false);
@@ -93,7 +93,7 @@ internal sealed class CategoryBinder(Binder binder)
 
     private static IEnumerable<string> ListTexts(Syntax syntax)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         if (syntax.Calls("ifelse"))
             return syntax.Arguments.Skip(1).SelectMany(ListTexts);
         return syntax is { IsCall: false, Token.Kind: TokenKind.Text } ? [syntax.Token.Text] : [];
@@ -127,10 +127,10 @@ internal sealed class CategoryBinder(Binder binder)
         var matched = new Syntax?[names.Length];
         foreach (var argument in call.Arguments.OrderBy(argument => argument.Label.Length == 0))
         {
-            var place = argument.Label.Length > 0 ? Array.IndexOf(names, argument.Label) : Array.IndexOf(matched, null);
-            if (place < 0 || matched[place] is not null)
+            var index = argument.Label.Length > 0 ? Array.IndexOf(names, argument.Label) : Array.IndexOf(matched, null);
+            if (index < 0 || matched[index] is not null)
                 throw Source.Refuse(argument, $"{call.Token.Text}() does not take '{argument}'.", form);
-            matched[place] = argument;
+            matched[index] = argument;
         }
         return matched;
     }

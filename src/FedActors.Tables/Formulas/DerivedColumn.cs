@@ -7,18 +7,18 @@ namespace FedActors.Tables.Formulas;
 /// <summary>A variable as an entry of a job's dictionary. Its type, range and values follow from its expression.
 /// </summary>
 /// <param name="Value">For a spline: its input.</param>
-internal sealed record DerivedColumn(Definition Definition, Expression Value, NaturalSpline? Spline)
+internal sealed record DerivedColumn(NamedExpression Definition, Expression Value, NaturalSpline? Spline)
     : DeclaredColumn(Definition.Name, ChooseType(Value))
 {
     // A range has the precision of a float, and must not cut a value off.
     private const double Margin = 1e-6;
-    private const double LargestExact = 1 << 24;
+    private const double MaxExact = 1 << 24;
     private const double Largest = 1e17;
 
     /// <summary>That of its definition.</summary>
     public ExpandedSize Size { get; init; }
 
-    public static DerivedColumn Declare(Definition definition, Variable variable)
+    public static DerivedColumn Declare(NamedExpression definition, Variable variable)
     {
         var value = variable.Value;
         var column = new DerivedColumn(definition, value, variable.Spline) { Label = definition.Label };
@@ -37,7 +37,7 @@ internal sealed record DerivedColumn(Definition Definition, Expression Value, Na
     public Column Compute(Table table)
     {
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        var values = Value.Evaluate(new Records(table, rows, Patients: rows));
+        var values = Value.Evaluate(new PatientRecords(table, rows, Patients: rows));
         if (Type != ColumnType.Category)
             return new Column(Name, values);
         var codes = Array.ConvertAll(values, level => level >= 0 ? (int)level : -1);
@@ -60,7 +60,7 @@ internal sealed record DerivedColumn(Definition Definition, Expression Value, Na
     {
         if (!(Math.Abs(end) < Largest))
             return null;
-        var isExact = double.IsInteger(end) && Math.Abs(end) < LargestExact;
+        var isExact = double.IsInteger(end) && Math.Abs(end) < MaxExact;
         return isExact ? end : end + direction * Margin * Math.Abs(end);
     }
 }

@@ -44,7 +44,7 @@ public sealed record DesignColumn(FormulaTerm? Term, ImmutableArray<DesignFactor
         get
         {
             // Thousands of columns can repeat one long name.
-            ReadingBudget.Check();
+            ParsingBudget.Check();
             return Term is null ? Intercept : string.Join(':', Factors.Select(factor => factor.Name));
         }
     }
@@ -78,7 +78,7 @@ public sealed class Design
         HasIntercept = formula.HasIntercept && !hasOtherIntercept;
         var columns = new List<DesignColumn>(HasIntercept ? [new DesignColumn(null, [])] : []);
         var spansIntercept = formula.HasIntercept || hasOtherIntercept;
-        foreach (var (place, term) in formula.Terms.Index())
+        foreach (var (index, term) in formula.Terms.Index())
         {
             IEnumerable<ImmutableArray<DesignFactor>> products = [[]];
             var bytes = BytesOfColumn;
@@ -86,13 +86,13 @@ public sealed class Design
             {
                 var rest = term.Variables.Except([variable]).ToList();
                 var hasRest = rest.Count == 0
-                    || formula.Terms[..place].Any(earlier => !rest.Except(earlier.Variables).Any());
+                    || formula.Terms[..index].Any(earlier => !rest.Except(earlier.Variables).Any());
                 var hasReference = spansIntercept && hasRest;
                 spansIntercept |= variable.HasLevels;
                 var before = products;
                 var own = ListFactors(variable, hasReference);
                 bytes *= Math.Max(1, own.Count);
-                ReadingBudget.Reserve(columns.Count * BytesOfColumn + bytes);
+                ParsingBudget.Reserve(columns.Count * BytesOfColumn + bytes);
                 products = own.SelectMany(next => before.Select(one => one.Add(next)));
             }
             columns.AddRange(products.Select(factors => new DesignColumn(term, factors)));
@@ -121,7 +121,7 @@ public sealed class Design
 
     /// <summary>All columns of these records, row after row.</summary>
     /// <param name="assigned">A value that every record gets instead of its own; null for none.</param>
-    public double[] Evaluate(Records records, Assignment? assigned = null)
+    public double[] Evaluate(PatientRecords records, Assignment? assigned = null)
     {
         var matrix = new double[checked(records.Rows.Length * Columns.Length)];
         Write(records, matrix, assigned);
@@ -131,7 +131,8 @@ public sealed class Design
     /// <summary>As <see cref="Evaluate"/>, into a given matrix.</summary>
     /// <param name="finish">Changes each row while the processor still has it in its cache.</param>
     public void Write(
-        Records records, ArraySegment<double> matrix, Assignment? assigned = null, Action<Span<double>>? finish = null)
+        PatientRecords records, ArraySegment<double> matrix, Assignment? assigned = null,
+        Action<Span<double>>? finish = null)
     {
         var width = Columns.Length;
         var ordered = records.InTableOrder;
@@ -147,9 +148,9 @@ public sealed class Design
             for (var first = part * rowsInPart; first < end; first += ValueReader.RowsAtOnce)
             {
                 var count = Math.Min(ValueReader.RowsAtOnce, end - first);
-                WriteRows(variables, ordered.Rows.AsSpan(first, count), ordered.Places.AsSpan(first, count), matrix);
-                foreach (var place in ordered.Places.AsSpan(first, count))
-                    finish?.Invoke(matrix.AsSpan(place * width, width));
+                WriteRows(variables, ordered.Rows.AsSpan(first, count), ordered.Indices.AsSpan(first, count), matrix);
+                foreach (var index in ordered.Indices.AsSpan(first, count))
+                    finish?.Invoke(matrix.AsSpan(index * width, width));
             }
             return variables;
         }
@@ -157,7 +158,7 @@ public sealed class Design
 
     private OpenVariable[] Open(Table table, Assignment? assigned)
     {
-        var uses = Columns.SelectMany((column, place) => column.Factors.Select(factor => new Use(place, factor)));
+        var uses = Columns.SelectMany((column, index) => column.Factors.Select(factor => new Use(index, factor)));
         var byVariable = uses.GroupBy(use => use.Factor.Variable);
         return [.. byVariable.Select(same => new OpenVariable(same.Key, Read(same.Key), [.. same]))];
 
@@ -167,17 +168,17 @@ public sealed class Design
 
     // Each row of the table goes to the row of the matrix that its place names.
     private void WriteRows(
-        OpenVariable[] variables, ReadOnlySpan<int> rows, ReadOnlySpan<int> places, Span<double> matrix)
+        OpenVariable[] variables, ReadOnlySpan<int> rows, ReadOnlySpan<int> indices, Span<double> matrix)
     {
         var width = Columns.Length;
-        foreach (var place in places)
-            matrix.Slice(place * width, width).Fill(1);
+        foreach (var index in indices)
+            matrix.Slice(index * width, width).Fill(1);
         Span<double> values = stackalloc double[rows.Length];
         foreach (var (variable, reader, uses) in variables)
         {
             reader.Read(rows, values);
             for (var i = 0; i < values.Length; i++)
-                Multiply(variable, values[i], uses, matrix.Slice(places[i] * width, width));
+                Multiply(variable, values[i], uses, matrix.Slice(indices[i] * width, width));
         }
     }
 

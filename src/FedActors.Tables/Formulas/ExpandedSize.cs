@@ -26,7 +26,7 @@ internal readonly record struct ExpandedSize(double Parts, int Depth)
     /// <summary>Ends the reading unless its budget has room for the tree.</summary>
     public void Reserve()
     {
-        ReadingBudget.CheckDepth(Depth);
-        ReadingBudget.Reserve(Parts * BytesOfPart);
+        ParsingBudget.CheckDepth(Depth);
+        ParsingBudget.Reserve(Parts * BytesOfPart);
     }
 }

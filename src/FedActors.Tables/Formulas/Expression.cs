@@ -104,7 +104,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     /// <summary>A declared column or a variable. The type must not be file.</summary>
     public static Expression Read(DeclaredColumn declared)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         var expression = declared.Type switch
         {
             ColumnType.Category => new Expression(ValueKind.Category, table => Find(table).ReadLevels(declared.Values)),
@@ -173,10 +173,11 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     }, this);
 
     /// <summary>The values of some rows, in their order.</summary>
-    public double[] Evaluate(Records records) => Open(records.Table).Read(records);
+    public double[] Evaluate(PatientRecords records) => Open(records.Table).Read(records);
 
     /// <summary>The records for which this condition is true.</summary>
-    public Records Filter(Records records) => records.Keep(Array.ConvertAll(Evaluate(records), value => value == 1));
+    public PatientRecords Filter(PatientRecords records) =>
+        records.Keep(Array.ConvertAll(Evaluate(records), value => value == 1));
 
     /// <summary>Gives the value as a function of a row's number. For many rows, <see cref="Evaluate"/> is faster.
     /// </summary>

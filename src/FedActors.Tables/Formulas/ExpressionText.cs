@@ -10,7 +10,7 @@ public static class ExpressionText
     private const string Example = "Write a column, or an expression such as plogis(0.04 * age - 5).";
 
     /// <inheritdoc cref="Normalise" path="/exception"/>
-    public static Syntax Parse(string text) => Parser.Read(new Source(text, "variables", Example));
+    public static Syntax Parse(string text) => Parser.Read(new ExpressionSource(text, "variables", Example));
 
     /// <summary>The arguments of a text such as <c>Surv(days, died)</c>. Empty unless it calls this function.</summary>
     /// <inheritdoc cref="Normalise" path="/exception"/>
@@ -42,8 +42,8 @@ public static class ExpressionText
     public static Expression Read(string text, string key, DataDictionary dictionary)
     {
         text = QuoteIfDeclared(text, dictionary);
-        var source = new Source(text, key, Example);
-        var expression = new Binder(source, dictionary).Bind(Respelling.Read(source, dictionary));
+        var source = new ExpressionSource(text, key, Example);
+        var expression = new Binder(source, dictionary).Bind(SyntaxSuggestion.Read(source, dictionary));
         return expression.Columns.IsEmpty ? throw source.Refuse(0, $"'{text}' reads no column.") : expression;
     }
 
@@ -53,7 +53,8 @@ public static class ExpressionText
 
     /// <summary>As <see cref="Read"/>, for a value that divides the patients into groups.</summary>
     public static Expression ReadCategory(string text, string key, DataDictionary dictionary) =>
-        new Binder(new Source(text, key, Example), dictionary).MakeCategory(Read(text, key, dictionary), at: 0);
+        new Binder(new ExpressionSource(text, key, Example), dictionary)
+            .MakeCategory(Read(text, key, dictionary), at: 0);
 
     /// <summary>The text without a call around it that changes no value, such as <c>I()</c>.</summary>
     public static string Unwrap(string text) => Parse(text) switch

@@ -45,8 +45,8 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
     public static Formula Parse(string text, string key, DataDictionary dictionary)
     {
-        var source = new Source(text, key, Example);
-        var syntax = Respelling.Read(source, dictionary);
+        var source = new ExpressionSource(text, key, Example);
+        var syntax = SyntaxSuggestion.Read(source, dictionary);
         if (!syntax.Calls("~") || syntax.Arguments is not [var response, var right])
             throw source.Refuse(syntax, "The formula has no ~ between its outcome and its terms.");
         var binder = new Binder(source, dictionary);
@@ -70,7 +70,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     {
         const string Text = "target ~ .";
         var variables = names.Select(name => new Variable(Expression.Read(dictionary.Require(name, $"job.{key}"))));
-        var binder = new Binder(new Source(Text, key, "Correct the inputs or the target."), dictionary);
+        var binder = new Binder(new ExpressionSource(Text, key, "Correct the inputs or the target."), dictionary);
         return new Formula(binder, Syntax.Name("target"), [.. variables.Select(one => new FormulaTerm([one]))])
         {
             Text = Text,

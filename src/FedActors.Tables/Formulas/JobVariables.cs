@@ -16,7 +16,7 @@ namespace FedActors.Tables.Formulas;
 /// from its columns, and an analysis that lists its inputs finds it in the table.</summary>
 public static partial class JobVariables
 {
-    private const string Key = KeptVariables.Key;
+    private const string Key = StoredVariables.Key;
     private const string Example =
         "Write a term of a formula, such as age >= 80, log(crp + 1) or cut(age, c(0, 60, 120)).";
 
@@ -32,7 +32,7 @@ public static partial class JobVariables
 
     /// <summary>The dictionary with these variables. Each can use the ones before it.</summary>
     /// <exception cref="FaultException">FA-1070, with the variable and the place in its text.</exception>
-    public static DataDictionary Declare(ImmutableArray<Definition> variables, DataDictionary dictionary)
+    public static DataDictionary Declare(ImmutableArray<NamedExpression> variables, DataDictionary dictionary)
     {
         foreach (var variable in variables)
             dictionary = new DataDictionary(dictionary.Entries.Add(Declare(variable, dictionary)));
@@ -67,15 +67,15 @@ public static partial class JobVariables
             result = result.Explain($"We derived these variables: {string.Join("; ", named)}.");
         var sources = job.Columns.Entries.OfType<DerivedColumn>().SelectMany(variable => variable.Value.Columns);
         var declared = sources.Distinct().Select(name => job.Columns.Find(name)! with { Name = name });
-        return result.With(Key, new KeptVariables(job.Settings.Variables, [.. declared]).ToJson());
+        return result.With(Key, new StoredVariables(job.Settings.Variables, [.. declared]).ToJson());
     }
 
-    private static DerivedColumn Declare(Definition definition, DataDictionary dictionary)
+    private static DerivedColumn Declare(NamedExpression definition, DataDictionary dictionary)
     {
-        var key = PeerText.Safe($"{Key}.{definition.Name}");
+        var key = UntrustedText.Safe($"{Key}.{definition.Name}");
         CheckName(definition, key, dictionary);
-        var source = new Source(definition.Is, key, Example);
-        var syntax = Respelling.Read(source, dictionary);
+        var source = new ExpressionSource(definition.Is, key, Example);
+        var syntax = SyntaxSuggestion.Read(source, dictionary);
         var variable = new Binder(source, dictionary).BindTerm(syntax);
         if (variable.Value.Columns.IsEmpty)
             throw source.Refuse(syntax, "The variable reads no column.");
@@ -88,18 +88,18 @@ public static partial class JobVariables
             : column;
     }
 
-    private static void CheckName(Definition variable, string key, DataDictionary dictionary)
+    private static void CheckName(NamedExpression variable, string key, DataDictionary dictionary)
     {
         var name = variable.Name;
         // A name such as I(age > 20) must not stand for another expression.
         var isHonest = Words().IsMatch(name) || name == variable.Is;
         var isReserved = name.AsSpan().ContainsAny("*`") || name == "NA" || variable.HasName("Inf");
-        if (name.Length is 0 or > StudyRules.LongestColumn || isReserved || !isHonest)
+        if (name.Length is 0 or > StudyRules.MaxColumnLength || isReserved || !isHonest)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, key, "No variable can have this name.",
                 "Define it in the section variables, with a short name: a letter, and then letters, digits and '_'.");
         if (DataDictionary.IsReserved(name) || dictionary.Find(name) is not null)
             throw SettingFault.Refuse(InputFaults.DuplicateName, key,
-                PeerText.Safe($"'{name}' is already the name of a column or a variable."), "Choose another name.");
+                UntrustedText.Safe($"'{name}' is already the name of a column or a variable."), "Choose another name.");
     }
 
     [GeneratedRegex(@"^[\p{L}_][\w.]*([ -][\w.]+)*\z")]

@@ -45,14 +45,14 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>Such as "Female", or "yes".</summary>
     public string NameLevel(Expression value, int level)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Origin;
         var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
         if (isYesOrNo)
             return level == 1 ? "yes" : "no";
         var member = value.Levels[level];
-        var place = declared?.Values.IndexOf(member) ?? -1;
-        return place >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[place] : member;
+        var index = declared?.Values.IndexOf(member) ?? -1;
+        return index >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[index] : member;
     }
 
     /// <summary>A level below the heading of its subgroup. The two sides of a cut are "≤45" and ">45".</summary>

@@ -35,7 +35,7 @@ public static class LevelOrder
 
     /// <summary>Checks the status of a survival time, whose first level means censored.</summary>
     /// <exception cref="Protocol.Faults.FaultException">FA-1070: only sorting has made it the first.</exception>
-    internal static void RequireCensored(Source source, Syntax at, Expression status)
+    internal static void RequireCensored(ExpressionSource source, Syntax at, Expression status)
     {
         if (status.Guessed != GuessedLevels.All || HasRanks(status) && status.Levels[0] == "0")
             return;
@@ -47,6 +47,6 @@ public static class LevelOrder
     internal static string DescribeGuess(Expression category)
     {
         var sorter = HasRanks(category) ? "their codes have" : "the alphabet has";
-        return $"Only {sorter} ordered the values of '{category.Name}': {ShortList.Of(category.Levels)}.";
+        return $"Only {sorter} ordered the values of '{category.Name}': {TruncatedList.Of(category.Levels)}.";
     }
 }

@@ -8,7 +8,7 @@ namespace FedActors.Tables.Formulas;
 
 public sealed class NaturalSpline
 {
-    public const int MostKnots = 20;
+    public const int MaxKnots = 20;
 
     private const int Order = 4;
 

@@ -5,7 +5,7 @@
 //      arguments  = [ argument { "," argument } ]
 //      argument   = [ name "=" ] expression
 //  Source:   The R Language Definition, 10.4 (precedence); Pratt, POPL 1973.
-//  Limits:   another party writes the text. ReadingBudget limits its cost and its depth.
+//  Limits:   another party writes the text. ParsingBudget limits its cost and its depth.
 
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
@@ -18,11 +18,11 @@ public sealed class Parser
 {
     private const int NotPrecedence = 4, SignPrecedence = 10;
 
-    private readonly Source _source;
+    private readonly ExpressionSource _source;
     private readonly List<Token> _tokens;
     private int _next;
 
-    private Parser(Source source)
+    private Parser(ExpressionSource source)
     {
         _source = source;
         _tokens = Token.Split(source.Text);
@@ -30,12 +30,12 @@ public sealed class Parser
 
     private Token Next => _tokens[_next];
 
-    /// <summary>The syntax, with each accepted one of the <see cref="OtherSpellings"/> in ours.</summary>
+    /// <summary>The syntax, with each accepted one of the <see cref="AlternativeSyntax"/> in ours.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static Syntax Read(Source source) => OtherSpellings.Translate(ReadAsWritten(source));
+    public static Syntax Read(ExpressionSource source) => AlternativeSyntax.Translate(ReadAsWritten(source));
 
     /// <inheritdoc cref="Read" path="/exception"/>
-    internal static Syntax ReadAsWritten(Source source)
+    internal static Syntax ReadAsWritten(ExpressionSource source)
     {
         var parser = new Parser(source);
         var syntax = parser.ReadExpression(weakest: 1, level: 0);
@@ -61,7 +61,7 @@ public sealed class Parser
 
     private Syntax ReadExpression(int weakest, int level)
     {
-        ReadingBudget.CheckDepth(level);
+        ParsingBudget.CheckDepth(level);
         var left = ReadOperand(level);
         while (FindPrecedence(Next) is var precedence && precedence >= weakest)
         {

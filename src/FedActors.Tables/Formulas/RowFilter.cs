@@ -51,14 +51,14 @@ public sealed class RowFilter
         if (population is not (null or { Unit: "", Step: null }))
             throw SettingFault.Forbid("population", "a population has no unit and no step");
         return Parse(
-            job.Columns, new Source(population?.Is ?? "", "population", Example),
-            new Source(job.Settings.Where, "where", Example));
+            job.Columns, new ExpressionSource(population?.Is ?? "", "population", Example),
+            new ExpressionSource(job.Settings.Where, "where", Example));
     }
 
     /// <param name="text">Empty to keep every row.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
     public static RowFilter Parse(string text, DataDictionary dictionary) =>
-        Parse(dictionary, new Source(text, "where", Example));
+        Parse(dictionary, new ExpressionSource(text, "where", Example));
 
     /// <summary>Those of these hospitals whose patients the filter can keep; null if it reads no hospital.</summary>
     public string[]? SelectHospitals(IEnumerable<string> hospitals)
@@ -79,7 +79,7 @@ public sealed class RowFilter
 
         // One row for each declared value, and one without a value.
         int[] codes = [.. Enumerable.Range(-1, declared.Values.Length + 1)];
-        ReadingBudget.Reserve(BytesOfValue * codes.Length * (category.Size + _parts.Sum(part => part.Size)));
+        ParsingBudget.Reserve(BytesOfValue * codes.Length * (category.Size + _parts.Sum(part => part.Size)));
         var values = new Table([new Column(name, codes, declared.Values) { Declared = declared.Type }], codes.Length);
         var conditions = _parts.Where(part => part.Columns.SequenceEqual([name])).Select(part => part.Bind(values));
         var kept = Enumerable.Range(0, codes.Length).ToList();
@@ -92,17 +92,17 @@ public sealed class RowFilter
 
     /// <summary>The records for which the filter is true. As with R's subset, an unknown row is left out.</summary>
     /// <param name="records">Their table follows the dictionary.</param>
-    public Records Apply(Records records) => _condition?.Filter(records) ?? records;
+    public PatientRecords Apply(PatientRecords records) => _condition?.Filter(records) ?? records;
 
     // Each text is parsed alone, and only the trees are joined. So a filter cannot leave its population.
-    private static RowFilter Parse(DataDictionary dictionary, params Source[] sources)
+    private static RowFilter Parse(DataDictionary dictionary, params ExpressionSource[] sources)
     {
         var filter = new RowFilter(dictionary, condition: null);
         Syntax? whole = null;
         foreach (var source in sources.Where(source => source.Text.Length > 0))
         {
             var binder = new Binder(source, dictionary);
-            var own = Respelling.Read(source, dictionary);
+            var own = SyntaxSuggestion.Read(source, dictionary);
             whole = whole is null ? own : Call("&", Call("(", whole), Call("(", own));
             filter = new RowFilter(
                 dictionary, binder.BindCondition(whole), [.. Split(whole).Select(binder.BindCondition)]);

@@ -9,8 +9,8 @@ internal static class SplineProposal
     private const string Reason = "The only spline is ns() with knots and Boundary.knots. Knots cannot follow from "
         + "the patients, so df is not supported.";
 
-    private const int UsualKnots = 2;
-    private const int MostKnots = 5;
+    private const int DefaultKnots = 2;
+    private const int MaxKnots = 5;
 
     /// <summary>Null for any other part.</summary>
     public static Proposal? Write(FormulaPart part)
@@ -31,7 +31,7 @@ internal static class SplineProposal
                 WriteSpline(input, knots?.ToString() ?? WriteList(spread[1..^1]), WriteList([spread[0], spread[^1]])),
                 Reason, "The following knots come from the column's range, so move them to where most patients are.");
         return part.IsTerm
-            ? new Proposal(Proposals.WritePowers(input, highest: 3), Reason,
+            ? new Proposal(SyntaxProposals.WritePowers(input, highest: 3), Reason,
                 "Knots need a column with a step and a range. Powers need neither.")
             : null;
     }
@@ -46,19 +46,19 @@ internal static class SplineProposal
     {
         var size = call.Arguments.Skip(1).FirstOrDefault(one => one.Label is "" or "df" or "k" or "parms");
         if (!int.TryParse(size?.Token.Text, out var number))
-            return UsualKnots;
-        return Math.Clamp(call.Calls("rcs") ? number - 2 : number - 1, 1, MostKnots);
+            return DefaultKnots;
+        return Math.Clamp(call.Calls("rcs") ? number - 2 : number - 1, 1, MaxKnots);
     }
 
     // Round multiples of the step at equal distances, with both ends. Null if the column has too few.
     private static string[]? SpreadKnots(DeclaredColumn? column, int inner)
     {
-        if (column is not { Step: { } step, Minimum: { } least, Maximum: { } most })
+        if (column is not { Step: { } step, Minimum: { } min, Maximum: { } max })
             return null;
-        var tens = Math.Max(0, Math.Floor(Math.Log10((most - least) / step / 10)));
+        var tens = Math.Max(0, Math.Floor(Math.Log10((max - min) / step / 10)));
         var unit = step * Math.Pow(10, tens);
-        var low = Math.Floor(least / unit);
-        var high = Math.Ceiling(most / unit);
+        var low = Math.Floor(min / unit);
+        var high = Math.Ceiling(max / unit);
         if (!(high - low > inner))
             return null;
         var knots = Enumerable.Range(0, inner + 2).Select(k => unit * Math.Round(low + (high - low) * k / (inner + 1)));

@@ -24,7 +24,7 @@ public sealed class StepFunction
         var input = binder.Bind(Input);
         _levels = input.IsYesOrNo ? 2 : input.Levels.Length;
         var probe = input with { Open = _ => ValueReader.ReadEach(_ => _value) };
-        var column = DerivedColumn.Declare(new Definition("x", ""), new Variable(probe));
+        var column = DerivedColumn.Declare(new NamedExpression("x", ""), new Variable(probe));
         // A condition stays a category with the levels FALSE and TRUE.
         if (input.Kind == ValueKind.Condition && !Input.IsName)
             column = column with { Type = ColumnType.Category, Values = input.Levels };

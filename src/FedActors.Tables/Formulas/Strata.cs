@@ -6,7 +6,7 @@ namespace FedActors.Tables.Formulas;
 public static class Strata
 {
     /// <summary>The stratum of each record, from 0. Records with equal levels in all categories share one.</summary>
-    public static int[] Number(IEnumerable<Variable> categories, Records records)
+    public static int[] Number(IEnumerable<Variable> categories, PatientRecords records)
     {
         var strata = new int[records.Rows.Length];
         foreach (var levels in categories.Select(category => category.Value.Evaluate(records)))

@@ -16,18 +16,18 @@ public static class StudyColumns
             .ToList();
         if (missing.Count > 0)
             throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
-                PeerText.Safe(
+                UntrustedText.Safe(
                     $"The dictionary of dataset {study.Dataset} declares no column '{string.Join("', '", missing)}'."),
                 "study.columns", "The hospital can add the column, or the researchers can amend the study."));
         RequireDefinitions(study, dictionary);
     }
 
     /// <summary>Why no officer can approve the study with these datasets; null if one can.</summary>
-    public static Fault? FindObstacle(StudyPlan study, IEnumerable<OfferedDataset> datasets, ReadingBudget budget)
+    public static Fault? FindObstacle(StudyPlan study, IEnumerable<OfferedDataset> datasets, ParsingBudget budget)
     {
         if (datasets.FirstOrDefault(dataset => dataset.Name == study.Dataset) is not { Columns: var columns })
             return new Fault(
-                JobFaults.DatasetUnavailable, PeerText.Safe($"The hospital offers no dataset '{study.Dataset}'."),
+                JobFaults.DatasetUnavailable, UntrustedText.Safe($"The hospital offers no dataset '{study.Dataset}'."),
                 "study.dataset", "'fedactors datasets list' shows the datasets.");
         try
         {
@@ -68,7 +68,7 @@ public static class StudyColumns
         {
             throw new FaultException(e.Faults.Select(fault => fault with
             {
-                Where = PeerText.Safe(fault.Where.Replace(keyOfJob, keyOfStudy, StringComparison.Ordinal)),
+                Where = UntrustedText.Safe(fault.Where.Replace(keyOfJob, keyOfStudy, StringComparison.Ordinal)),
                 Fix = $"{fault.Fix} A definition can read only the study's columns and earlier variables.",
             }));
         }

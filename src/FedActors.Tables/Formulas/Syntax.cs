@@ -38,7 +38,7 @@ public sealed partial record Syntax(Token Token)
     public static Syntax Call(Token function, params ImmutableArray<Syntax> arguments)
     {
         var height = 1 + arguments.Select(argument => argument.Height).DefaultIfEmpty().Max();
-        ReadingBudget.CheckDepth(height);
+        ParsingBudget.CheckDepth(height);
         return new Syntax(function) { IsCall = true, Arguments = arguments, Height = height, CallText = new() };
     }
 
@@ -69,7 +69,7 @@ public sealed partial record Syntax(Token Token)
     /// <param name="rename">Gives the words for a name, or for a sign; null to keep it.</param>
     public string Write(Func<Token, string?> rename)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         var text = IsCall ? RecallOrWriteCall(rename) : WriteLeaf(rename);
         return Label.Length == 0 ? text : $"{Label} = {text}";
     }
@@ -94,7 +94,7 @@ public sealed partial record Syntax(Token Token)
         if (Calls("|") && Arguments is [{ Token.Text: "1" }, { IsName: true, Token.Text: "hospital" }])
             rename = _ => null;
         string[] arguments = [.. Arguments.Select(argument => argument.Write(rename))];
-        ReadingBudget.Reserve(arguments.Sum(text => (double)sizeof(char) * text.Length));
+        ParsingBudget.Reserve(arguments.Sum(text => (double)sizeof(char) * text.Length));
         return (Token.Text, arguments) switch
         {
             _ when Token.Kind == TokenKind.Name => $"{Token.Text}({string.Join(", ", arguments)})",

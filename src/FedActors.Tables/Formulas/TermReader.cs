@@ -13,7 +13,7 @@ namespace FedActors.Tables.Formulas;
 /// </summary>
 internal sealed class TermReader(Binder binder, Syntax response)
 {
-    private const int MostInTerm = 5;
+    private const int MaxInTerm = 5;
     private const int BytesOfTerm = 64;
 
     private readonly List<Variable> _variables = [];
@@ -45,7 +45,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
     // Only the outermost sum may have an intercept, offsets and strata.
     private List<BigInteger> ReadSum(Syntax syntax)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         if (syntax.Calls("+"))
             return Limit(syntax, syntax.Arguments.SelectMany(ReadSum));
         if (syntax.Calls("-"))
@@ -91,7 +91,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
 
     private List<BigInteger> Expand(Syntax syntax)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         if (!syntax.IsCall || syntax.Token.Kind == TokenKind.Name)
             return [BigInteger.One << Register(syntax)];
         if (syntax.Calls("^"))
@@ -119,7 +119,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
     private List<BigInteger> Raise(Syntax power)
     {
         var terms = Expand(power.Arguments[0]);
-        var isOrder = int.TryParse($"{power.Arguments[1]}", out var order) && order is >= 2 and <= MostInTerm;
+        var isOrder = int.TryParse($"{power.Arguments[1]}", out var order) && order is >= 2 and <= MaxInTerm;
         if (terms.Count < 2 || !isOrder)
             throw binder.Source.Refuse(power.Token.At, "In a formula, ^ joins several terms, as in (a + b + c)^2.",
                 $"For a power, write I({power}).");
@@ -131,7 +131,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
 
     private IEnumerable<BigInteger> Cross(List<BigInteger> left, List<BigInteger> right)
     {
-        ReadingBudget.Reserve((double)left.Count * right.Count * (BytesOfTerm + _variables.Count / 8));
+        ParsingBudget.Reserve((double)left.Count * right.Count * (BytesOfTerm + _variables.Count / 8));
         return left.SelectMany(first => right.Select(second => first | second));
     }
 
@@ -141,11 +141,11 @@ internal sealed class TermReader(Binder binder, Syntax response)
         foreach (var term in all.Distinct())
         {
             terms.Add(term);
-            ReadingBudget.ReserveList(terms.Count);
+            ParsingBudget.ReserveList(terms.Count);
         }
-        if (terms.Exists(term => BigInteger.PopCount(term) > MostInTerm))
+        if (terms.Exists(term => BigInteger.PopCount(term) > MaxInTerm))
             throw binder.Source.Refuse(syntax.Token.At,
-                $"A term has at most {MostInTerm} variables.", "Use fewer interactions.");
+                $"A term has at most {MaxInTerm} variables.", "Use fewer interactions.");
         return terms;
     }
 

@@ -10,7 +10,7 @@ namespace FedActors.Tables.Formulas;
 /// <summary>The intervals of a job's <c>times</c>. The first begins at 0, and each includes its end.</summary>
 public sealed class TimeGrid
 {
-    private const int MostTimes = 1000;
+    private const int MaxTimes = 1000;
 
     /// <param name="time">The times must be multiples of the step of each number that it reads.</param>
     /// <exception cref="FaultException">The times do not rise, or do not fit a step.</exception>
@@ -19,10 +19,10 @@ public sealed class TimeGrid
         if (times.IsEmpty)
             throw SettingFault.Refuse(
                 InputFaults.MissingKey, "times", "The job needs times.", "Write times = [30, 90, 180].");
-        if (times.Length > MostTimes || !times.SequenceEqual(times.Distinct().Order()))
+        if (times.Length > MaxTimes || !times.SequenceEqual(times.Distinct().Order()))
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, "times",
                 "The times do not rise from 0 on, or are too many.",
-                $"List up to {MostTimes} different times, the smallest first.");
+                $"List up to {MaxTimes} different times, the smallest first.");
         foreach (var column in binder.ListDeclared(time).Where(column => column.Type == ColumnType.Number))
             RequireMultiples(times, column);
         Times = times;
@@ -38,8 +38,8 @@ public sealed class TimeGrid
     /// <summary>The first of ascending ends that is not before a time.</summary>
     public static int Find(ImmutableArray<double> ends, double time)
     {
-        var place = ends.BinarySearch(time);
-        return place < 0 ? ~place : place;
+        var index = ends.BinarySearch(time);
+        return index < 0 ? ~index : index;
     }
 
     public double GetStart(int interval) => interval == 0 ? 0 : Times[interval - 1];
@@ -58,8 +58,8 @@ public sealed class TimeGrid
     {
         foreach (var time in times)
         {
-            if (Cuts.Check(column, time.ToString("R", CultureInfo.InvariantCulture)) is { } objection)
-                throw SettingFault.Refuse(objection.Number, "times", objection.What, objection.Fix);
+            if (CutPoints.Check(column, time.ToString("R", CultureInfo.InvariantCulture)) is { } refusal)
+                throw SettingFault.Refuse(refusal.Number, "times", refusal.What, refusal.Fix);
         }
     }
 }

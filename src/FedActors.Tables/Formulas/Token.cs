@@ -19,7 +19,7 @@ public sealed partial record Token(TokenKind Kind, string Text, int At)
         var tokens = new List<Token>();
         foreach (Match match in Pattern().Matches(text))
         {
-            ReadingBudget.Check();
+            ParsingBudget.Check();
             var kind = Enum.GetValues<TokenKind>().First(one => match.Groups[$"{one}"].Success);
             var word = match.Groups[$"{kind}"].Value;
             var meaning = match.Value switch

@@ -18,7 +18,7 @@ internal static class ChangeNotes
             [var category] when cells is [var only] =>
                 $"the value '{category.Value.Levels[only]}' of '{category.Name}'",
             [var category] => $"each of these values of '{category.Name}': "
-                + ShortList.Quote(cells.Select(cell => category.Value.Levels[cell])),
+                + TruncatedList.Quote(cells.Select(cell => category.Value.Levels[cell])),
             var all => $"one of the combinations of '{string.Join("' and '", all.Select(one => one.Name))}'",
         };
         return $"Fewer than {minimum} patients have {groups}.";

@@ -22,8 +22,8 @@ public sealed record WatchedCounts(ColumnSizes Used, double Given, double EmptyH
     public string Name => Used.Input.Name;
 }
 
-/// <summary>The counts of a <see cref="Selection"/>, at one hospital or at all. Every job without noise begins with
-/// their sum. They hold no measurement. They count patients, unless their name says otherwise.</summary>
+/// <summary>The counts of a <see cref="Selection"/>, at one hospital or at all. Every job without differential privacy
+/// begins with their sum. They hold no measurement. They count patients, unless their name says otherwise.</summary>
 public sealed class CohortCounts(Selection selection, double[] numbers)
 {
     private const int LossesAt = 11;
@@ -177,7 +177,8 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private bool Holds(Selection counted, double[] counts) => counted == selection && counts.SequenceEqual(numbers);
 
-    private static double[] CountLosses(Selection selection, Records candidates, Records[] others, bool isRemoved)
+    private static double[] CountLosses(
+        Selection selection, PatientRecords candidates, PatientRecords[] others, bool isRemoved)
     {
         var counts = new double[CountsOfRule * selection.RowRules.Count];
         foreach (var records in others.Prepend(candidates))
@@ -195,7 +196,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         return counts;
     }
 
-    private static void AddLosses(Selection selection, Records records, double[] counts)
+    private static void AddLosses(Selection selection, PatientRecords records, double[] counts)
     {
         if (selection.ListReasons(records) is not { } reasons)
             return;
@@ -210,12 +211,12 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     // The reasons are those of one patient's rows.
     private static void AddLosses(ReadOnlySpan<int> reasons, double[] counts)
     {
-        var least = int.MaxValue;
+        var min = int.MaxValue;
         foreach (var reason in reasons)
-            least = Math.Min(least, reason);
-        if (least >= 0)
+            min = Math.Min(min, reason);
+        if (min >= 0)
         {
-            counts[CountsOfRule * least + LeftOutAt]++;
+            counts[CountsOfRule * min + LeftOutAt]++;
             return;
         }
         for (var i = 0; i < reasons.Length; i++)
@@ -229,7 +230,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     }
 
     // The groupings share the bit sets of their variables.
-    private static double[] CountGroupings(Selection selection, Records used)
+    private static double[] CountGroupings(Selection selection, PatientRecords used)
     {
         var counts = new double[selection.Cells];
         foreach (var part in GroupSets.Divide(used))
@@ -244,21 +245,21 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         return counts;
     }
 
-    private static double[] CountWatched(Selection selection, int place, Records candidates, Records used)
+    private static double[] CountWatched(Selection selection, int index, PatientRecords candidates, PatientRecords used)
     {
-        var column = selection.Watched[place];
+        var column = selection.Watched[index];
         var groups = ColumnSizes.Count(column, used);
         var hasLosses = used.Rows.Length < candidates.Rows.Length;
         var given = ColumnSizes.Read(column, hasLosses ? ColumnSizes.Count(column, candidates) : groups).Known;
         return [given, given == 0 && candidates.Count > 0 ? 1 : 0, .. groups];
     }
 
-    private static double CountUncomputable(Records records, Expression expression)
+    private static double CountUncomputable(PatientRecords records, Expression expression)
     {
         if (!expression.HasArithmetic)
             return 0;
         var columns = expression.Columns.Select(name => records.Table.Find(name)!).ToList();
-        var lacking = records.Keep(Array.ConvertAll(expression.Evaluate(records), double.IsNaN));
-        return lacking.Where(row => !columns.Exists(one => one.IsMissing(row))).Count;
+        var missing = records.Keep(Array.ConvertAll(expression.Evaluate(records), double.IsNaN));
+        return missing.Where(row => !columns.Exists(one => one.IsMissing(row))).Count;
     }
 }

@@ -37,7 +37,7 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
     }
 
     /// <summary>One hospital's counts.</summary>
-    public static double[] Count(DeclaredColumn input, Records records)
+    public static double[] Count(DeclaredColumn input, PatientRecords records)
     {
         var groups = new PatientCounter(Measure(input));
         // A pattern also declares columns that the query does not return.
@@ -59,7 +59,7 @@ public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others
         return groups.Counts;
     }
 
-    private static void AddWords(PatientCounter groups, DeclaredColumn input, Column column, Records records)
+    private static void AddWords(PatientCounter groups, DeclaredColumn input, Column column, PatientRecords records)
     {
         var levels = input.Values.Index().DistinctBy(word => word.Item).ToDictionary(one => one.Item, one => one.Index);
         int[] ofWords = [.. column.Words.Select(FindLevel)];

@@ -30,7 +30,7 @@ internal sealed class GroupSets
     // The last row of each patient.
     private readonly ulong[] _ends;
 
-    private GroupSets(Records records, Range part, Dictionary<Variable, ValueReader> readers)
+    private GroupSets(PatientRecords records, Range part, Dictionary<Variable, ValueReader> readers)
     {
         _table = records.Table;
         _rows = new ArraySegment<int>(records.RowsToCount)[part];
@@ -47,7 +47,7 @@ internal sealed class GroupSets
     }
 
     /// <summary>Divides the records into parts. The counts of all parts add up to those of the records.</summary>
-    public static IEnumerable<GroupSets> Divide(Records records)
+    public static IEnumerable<GroupSets> Divide(PatientRecords records)
     {
         var readers = new Dictionary<Variable, ValueReader>();
         var patients = records.Patients;

@@ -16,17 +16,17 @@ public sealed record ValueRule(Expression IsWrong, Fault Fault);
 
 /// <summary>Counts of an analysis's own in the first sum.</summary>
 /// <param name="Count">Gets the used records of one hospital.</param>
-public sealed record FurtherCounts(int Length, Func<Records, double[]> Count);
+public sealed record ExtraCounts(int Length, Func<PatientRecords, double[]> Count);
 
 /// <summary>Changes a job after a count, or returns the same object.</summary>
-public delegate ModelChanges Revision(CohortCounts counts, ModelChanges before, int minimum);
+public delegate ModelChanges PlanRevision(CohortCounts counts, ModelChanges before, int minimum);
 
 /// <summary>Which of the filtered rows an analysis uses, and which groups of patients its sums tell apart. As in R, a
 /// row needs a value in every expression.</summary>
 public sealed class Selection
 {
     // A category with more values holds names or codes. The checks only count who has a value in it.
-    private const int MostWatchedLevels = 50;
+    private const int MaxWatchedLevels = 50;
 
     private readonly List<Expression> _needed = [];
     private readonly List<Expression> _read = [];
@@ -38,8 +38,8 @@ public sealed class Selection
     private readonly Dictionary<string, int> _places = [];
 
     // A selection belongs to one job, and each of these entries ends with its key.
-    private readonly ConditionalWeakTable<Records, JudgedRows> _judged = [];
-    private readonly ConditionalWeakTable<JobPatients, Records> _withHeldOut = [];
+    private readonly ConditionalWeakTable<PatientRecords, FilteredRows> _judged = [];
+    private readonly ConditionalWeakTable<JobPatients, PatientRecords> _withHeldOut = [];
     private readonly ConditionalWeakTable<JobPatients, double[]> _counts = [];
 
     private RowRule? _hospitalRule;
@@ -58,7 +58,7 @@ public sealed class Selection
     public int Cells { get; private set; }
 
     /// <summary>The limit for <see cref="Cells"/>.</summary>
-    public int MostCells { get; init; } = 60_000;
+    public int MaxCells { get; init; } = 60_000;
 
     /// <summary>Is true for a row with an event; null if the outcome is no event.</summary>
     public Expression? Event { get; set; }
@@ -77,14 +77,14 @@ public sealed class Selection
     public Variable? Causes { get; set; }
 
     /// <summary>What the analysis counts beside the groups.</summary>
-    public FurtherCounts Further { get; set; } = new(0, _ => []);
+    public ExtraCounts Further { get; set; } = new(0, _ => []);
 
     /// <summary>The values that a used row may lack, although some sum holds only the rows that have them. The first
     /// sum counts the hospitals that have each one, because such a sum needs as many hospitals as any other.</summary>
     public List<Expression> Partial { get; } = [];
 
     /// <summary>Further rules that change the job. They apply once no grouping has a small group.</summary>
-    public List<Revision> Revisions { get; } = [];
+    public List<PlanRevision> Revisions { get; } = [];
 
     /// <summary>The columns whose missing values the job fills. A row stays if it only lacks one of these.</summary>
     public ImmutableArray<DeclaredColumn> Imputed { get; init; } = [];
@@ -117,7 +117,7 @@ public sealed class Selection
     /// <summary>As <see cref="Need(string, IEnumerable{Expression})"/>, but a row stays without this value.</summary>
     public void Read(string key, Expression value)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         _read.Add(value);
         // One text can be a number in one place of a job, and a category in another.
         if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
@@ -164,7 +164,7 @@ public sealed class Selection
     {
         var places = small.Select(double (name) => value.Levels.IndexOf(name)).ToHashSet();
         var isKept = Expression.Combine(ValueKind.Condition, level => places.Contains(level[0]) ? 0 : 1, value);
-        Keep($"a small level of '{value.Name}' ({ShortList.Quote(small)})", isKept);
+        Keep($"a small level of '{value.Name}' ({TruncatedList.Quote(small)})", isKept);
     }
 
     /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
@@ -219,13 +219,14 @@ public sealed class Selection
         .. columns.Select(dictionary.Find).OfType<DeclaredColumn>().DistinctBy(column => column.Name)
             .Where(column => column is { Type: not ColumnType.File, IsPattern: false })
             .Where(column => !StudyPlan.IsHospital(column.Name))
-            .Select(column => column.Values.Length <= MostWatchedLevels ? column : column with { Values = [] }),
+            .Select(column => column.Values.Length <= MaxWatchedLevels ? column : column with { Values = [] }),
     ];
 
     public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
-        new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, PeerText.Safe(what), $"job.{key}", fix)));
+        new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, UntrustedText.Safe(what), $"job.{key}", fix)));
 
-    /// <summary>Leaves out the rows that break a <see cref="ValueRule"/>. With noise, no row may end a job.</summary>
+    /// <summary>Leaves out the rows that break a <see cref="ValueRule"/>. With differential privacy, no row may end a
+    /// job.</summary>
     public void LeaveOutWrongValues()
     {
         foreach (var rule in _valueRules)
@@ -235,13 +236,13 @@ public sealed class Selection
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
     public void Count(Grouping grouping)
     {
-        ReadingBudget.Check();
+        ParsingBudget.Check();
         // Each key counts for itself, because it loses its terms alone.
         if (!_counted.Add($"{grouping.Key} {grouping.Role} {grouping.Signature}"))
             return;
-        if (Cells + grouping.Cells > MostCells)
+        if (Cells + grouping.Cells > MaxCells)
             throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
-                $"The formula divides the patients into more than {MostCells} groups.", $"job.{grouping.Key}",
+                $"The formula divides the patients into more than {MaxCells} groups.", $"job.{grouping.Key}",
                 "Use fewer interactions, or categories with fewer values."));
         _groupings.Add(grouping);
         _places.TryAdd(grouping.Signature, Cells);
@@ -250,27 +251,27 @@ public sealed class Selection
 
     /// <summary>The place of a grouping's first group among all <see cref="Cells"/>.</summary>
     /// <exception cref="InvalidOperationException">The selection does not count these groups.</exception>
-    public int Locate(Grouping grouping) => _places.TryGetValue(grouping.Signature, out var place)
-        ? place
+    public int Locate(Grouping grouping) => _places.TryGetValue(grouping.Signature, out var index)
+        ? index
         : throw new InvalidOperationException($"The first sum has not counted '{grouping.Name}'.");
 
     /// <summary>The rows that the analysis uses.</summary>
-    public Records Apply(JobPatients patients) => Keep(ListCandidates(patients));
+    public PatientRecords Apply(JobPatients patients) => Keep(ListCandidates(patients));
 
     /// <summary>The rows that the filter has kept, and that the analysis uses unless they break a rule.</summary>
-    public Records ListCandidates(JobPatients patients)
+    public PatientRecords ListCandidates(JobPatients patients)
     {
         if (!UsesHeldOut || patients.Test.Count == 0)
             return patients.Train;
-        return _withHeldOut.GetValue(patients, all => Records.All([all.Train, all.Test]));
+        return _withHeldOut.GetValue(patients, all => PatientRecords.All([all.Train, all.Test]));
     }
 
     /// <summary>The rows that the filter has kept, and that only test a model.</summary>
-    public Records ListHeldOut(JobPatients patients) =>
-        UsesHeldOut ? new Records(patients.Test.Table, [], []) : patients.Test;
+    public PatientRecords ListHeldOut(JobPatients patients) =>
+        UsesHeldOut ? new PatientRecords(patients.Test.Table, [], []) : patients.Test;
 
     /// <summary>The rows that break no rule. All sums of a job share them, so add no rule afterwards.</summary>
-    public Records Keep(Records records) => Judge(records).Kept;
+    public PatientRecords Keep(PatientRecords records) => Judge(records).Kept;
 
     /// <summary>One hospital's <see cref="CohortCounts"/>. All sums of a job share them, so add no group afterwards.
     /// </summary>
@@ -278,7 +279,7 @@ public sealed class Selection
         [.. _counts.GetValue(patients, own => CohortCounts.Count(this, own))];
 
     /// <summary>The patients whom one rule alone would keep.</summary>
-    public int CountKept(Records records, RowRule rule)
+    public int CountKept(PatientRecords records, RowRule rule)
     {
         if (!ReferenceEquals(rule, _hospitalRule))
             return rule.Keeps.Filter(records).Count;
@@ -287,18 +288,18 @@ public sealed class Selection
     }
 
     /// <summary>The patients without a usable row, by the first rule that one of their rows breaks.</summary>
-    public IEnumerable<KeyValuePair<string, int>> CountLeftOut(Records records) =>
+    public IEnumerable<KeyValuePair<string, int>> CountLeftOut(PatientRecords records) =>
         records.Patients.Zip(ListReasons(records) ?? [])
             .GroupBy(row => row.First, (_, rows) => rows.Min(row => row.Second))
             .Where(reason => reason >= 0)
             .CountBy(reason => _rowRules[reason].Reason);
 
-    /// <inheritdoc cref="JudgedRows.Reasons"/>
-    internal int[]? ListReasons(Records records) => Judge(records).Reasons;
+    /// <inheritdoc cref="FilteredRows.Reasons"/>
+    internal int[]? ListReasons(PatientRecords records) => Judge(records).Reasons;
 
-    private JudgedRows Judge(Records records) => _judged.GetValue(records, all =>
+    private FilteredRows Judge(PatientRecords records) => _judged.GetValue(records, all =>
     {
-        var judged = JudgedRows.Judge(all, _rowRules);
+        var judged = FilteredRows.Judge(all, _rowRules);
         if (_hospitalRule is null || !new SmallCounts(_leastAtHospital).IsSmall(judged.Kept.Count))
             return judged;
         return judged.LeaveOutAll(_rowRules.IndexOf(_hospitalRule));

@@ -55,15 +55,15 @@ public sealed record TargetSettings
     private bool IsOneColumn => Column.Length > 0 || !Classes.IsEmpty || Centre is not null || Scale is not null;
 
     /// <summary>The target before the dictionary or a sum has added anything.</summary>
-    /// <param name="usualKind">The kind if the settings imply none. Null: the dictionary decides.</param>
+    /// <param name="defaultKind">The kind if the settings imply none. Null: the dictionary decides.</param>
     /// <exception cref="FaultException">The keys do not fit together.</exception>
-    public TargetPlan ToPlan(OutcomeKind? usualKind)
+    public TargetPlan ToPlan(OutcomeKind? defaultKind)
     {
         if (IsEmpty)
-            return new TargetPlan { Kind = usualKind };
+            return new TargetPlan { Kind = defaultKind };
         if (!Labels.IsEmpty)
             return PlanLabels();
-        return IsSurvival ? PlanSurvival() : PlanColumn(usualKind);
+        return IsSurvival ? PlanSurvival() : PlanColumn(defaultKind);
     }
 
     private static FaultException RefuseMixture() => SettingFault.Refuse(InputFaults.NotAllowedTogether, "target",
@@ -94,7 +94,7 @@ public sealed record TargetSettings
         return new TargetPlan { Kind = OutcomeKind.Survival, Time = Time, Event = Event, Start = Start };
     }
 
-    private TargetPlan PlanColumn(OutcomeKind? usualKind)
+    private TargetPlan PlanColumn(OutcomeKind? defaultKind)
     {
         RequireName(Column, "column");
         if (Classes.Distinct().Count() < Classes.Length)
@@ -106,6 +106,6 @@ public sealed record TargetSettings
             return target with { Kind = OutcomeKind.Class };
         if (Scale is not null)
             return target with { Kind = OutcomeKind.Real, Centre = Centre ?? 0 };
-        return target with { Kind = usualKind };
+        return target with { Kind = defaultKind };
     }
 }

@@ -24,7 +24,7 @@ public static class OuterProducts
         {
             if (x[k] == 0)
                 continue;
-            var into = matrix.Slice(PackedUpper.RowStart(x.Length, k), x.Length - k);
+            var into = matrix.Slice(PackedSymmetricMatrix.RowStart(x.Length, k), x.Length - k);
             AddMultiple(x[k..], weight * x[k], into);
         }
     }
@@ -45,7 +45,7 @@ public static class OuterProducts
     /// <param name="vectors">Each has the length <paramref name="order"/>.</param>
     public static double[] Sum(IEnumerable<double[]> vectors, int order)
     {
-        var matrix = new double[PackedUpper.Length(order)];
+        var matrix = new double[PackedSymmetricMatrix.Length(order)];
         foreach (var vector in vectors)
             Add(vector, 1, matrix);
         return matrix;
@@ -58,7 +58,7 @@ public static class OuterProducts
         for (var i = 0; i < vector.Length; i++)
         {
             for (var j = 0; j < vector.Length; j++)
-                product[i] += matrix[PackedUpper.Locate(vector.Length, i, j)] * vector[j];
+                product[i] += matrix[PackedSymmetricMatrix.Locate(vector.Length, i, j)] * vector[j];
         }
         return product;
     }

@@ -6,13 +6,13 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Tables.Patients;
 
 /// <summary>One hospital's records.</summary>
-public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records Test)
+public sealed record HospitalRecords(HospitalId Hospital, PatientRecords Train, PatientRecords Test)
 {
     /// <summary>The patients that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }
 
     /// <summary>The validation patients. They guide a training, but neither train nor test its model.</summary>
-    public Records Validation { get; init; } = new(Train.Table, [], []);
+    public PatientRecords Validation { get; init; } = new(Train.Table, [], []);
 
     /// <summary>Makes some training patients validation patients. The decision depends on each patient alone, and a
     /// larger share takes the patients of a smaller one too. No test patient changes her set. Call this last.</summary>
@@ -21,10 +21,10 @@ public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records
     {
         if (share == 0)
             return this;
-        var lots = Train.Table.ValidationLots!.Value;
+        var patientHashes = Train.Table.ValidationHashes!.Value;
         var limit = share * (byte.MaxValue + 1);
-        var validation = Train.Where(row => lots[row] < limit);
-        return this with { Train = Train.Where(row => lots[row] >= limit), Validation = validation };
+        var validation = Train.Where(row => patientHashes[row] < limit);
+        return this with { Train = Train.Where(row => patientHashes[row] >= limit), Validation = validation };
     }
 
     /// <summary>The same patients in a table with the same rows.</summary>
@@ -36,7 +36,7 @@ public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records
     };
 
     /// <summary>The records that a filter keeps, with the columns of <paramref name="table"/>.</summary>
-    public HospitalRecords Select(Func<Records, Records> filter, Table table)
+    public HospitalRecords Select(Func<PatientRecords, PatientRecords> filter, Table table)
     {
         var train = filter(Train) with { Table = table };
         var test = filter(Test) with { Table = table };
@@ -51,10 +51,10 @@ public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records
 /// <param name="Hospitals">Sorted by id. In a simulation, each has training patients.</param>
 /// <param name="OfNoHospital">Patients without a hospital. They only test models.</param>
 /// <param name="Table">All rows, without the columns that have a special meaning.</param>
-public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records OfNoHospital, Table Table)
+public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRecords OfNoHospital, Table Table)
 {
     /// <summary>No measurement of a patient is larger. Sums of squares stay exact below it.</summary>
-    public const double LargestValue = 1e15;
+    public const double MaxValue = 1e15;
 
     /// <summary>Patients in the whole table. A patient of several hospitals counts once.</summary>
     public int Patients { get; internal init; }
@@ -73,7 +73,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     public ImmutableArray<string> Notes { get; internal init; } = [];
 
     /// <summary>The records that a filter keeps, with only the columns of a dictionary.</summary>
-    public Cohort Select(Func<Records, Records> filter, Table table)
+    public Cohort Select(Func<PatientRecords, PatientRecords> filter, Table table)
     {
         return this with
         {
@@ -87,21 +87,21 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     public Cohort SetAside(double share) => this with { Hospitals = [.. Hospitals.Select(one => one.SetAside(share))] };
 
     /// <summary>The training, validation and test records of each hospital.</summary>
-    public IEnumerable<Records> OfHospitals =>
-        Hospitals.SelectMany(one => (Records[])[one.Train, one.Validation, one.Test]);
+    public IEnumerable<PatientRecords> OfHospitals =>
+        Hospitals.SelectMany(one => (PatientRecords[])[one.Train, one.Validation, one.Test]);
 
     internal int[] PatientOf { get; init; } = [];
 
     /// <summary>The records as if one hospital had them all. A patient of several hospitals is one patient.</summary>
-    public Records Together(IEnumerable<Records> records)
+    public PatientRecords Together(IEnumerable<PatientRecords> records)
     {
         int[] rows = [.. records.SelectMany(one => one.Rows)];
         var order = CountingSort.OrderOf(Array.ConvertAll(rows, row => PatientOf[row]), Patients);
-        return Records.Of(Table, Array.ConvertAll(order, i => rows[i]), PatientOf);
+        return PatientRecords.Of(Table, Array.ConvertAll(order, i => rows[i]), PatientOf);
     }
 
     /// <summary>How many patients these records belong to. A patient of several hospitals counts once.</summary>
-    public int PatientsOf(IEnumerable<Records> records)
+    public int PatientsOf(IEnumerable<PatientRecords> records)
     {
         var isAmongThem = new bool[Patients];
         foreach (var row in records.SelectMany(one => one.InTableOrder.Rows))

@@ -16,7 +16,7 @@ namespace FedActors.Tables.Patients;
 /// <summary>Makes one <see cref="Cohort"/>. The parameters are those of <see cref="Cohort.Of"/>.</summary>
 internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout holdout, string where, bool isFold)
 {
-    private const double Largest = Cohort.LargestValue;
+    private const double Largest = Cohort.MaxValue;
 
     private readonly PatientRoles _roles = new(table, where);
     private readonly CohortNotes _notes = new(table);
@@ -32,7 +32,7 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         CheckNumbers();
         Identify();
         var orderKeys = _rowKeys?.ToArray();
-        var copies = _roles.PatientColumn is null ? RowKeys.TellApart(_rowKeys!, HospitalAt) : 0;
+        var copies = _roles.PatientColumn is null ? RowHashes.TellApart(_rowKeys!, HospitalAt) : 0;
         _notes.CheckCopies(copies);
         if (_patients < table.Rows)
             _notes.CheckRecords(_rowKeys!, _patientOf);
@@ -42,7 +42,7 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         _notes.CheckSpellings(_roles.PatientColumn);
         // The order of the training rows must not depend on which of several equal rows only tests.
         if (copies > 0)
-            RowKeys.TellApart(orderKeys!, row => 2 * HospitalAt(row) + (isTested[row] ? 1 : 0));
+            RowHashes.TellApart(orderKeys!, row => 2 * HospitalAt(row) + (isTested[row] ? 1 : 0));
         return Divide(hospitals, isTested, orderKeys);
     }
 
@@ -97,7 +97,7 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
             _patientOf[row] = _roles.PatientColumn?.Code(row) ?? row;
         _patients = _roles.PatientColumn?.Words.Length ?? table.Rows;
         if (_roles.PatientColumn is null || _patients < table.Rows)
-            _rowKeys = RowKeys.OfRows(table);
+            _rowKeys = RowHashes.OfRows(table);
     }
 
     // For each patient, whether she is held out.
@@ -133,13 +133,13 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         var content = table with
         {
             Columns = [.. table.Columns.Where(column => !PatientRoles.IsRole(column.Name))],
-            Lots = new Lazy<ulong[]>(DrawLots),
-            ValidationLots = new Lazy<byte[]>(() => DrawValidationLots(orderKeys)),
+            PatientHashes = new Lazy<ulong[]>(HashPatients),
+            ValidationHashes = new Lazy<byte[]>(() => HashForValidation(orderKeys)),
         };
         var sets = new List<int>[hospitals.Length + 1, 2];
         for (var row = 0; row < table.Rows; row++)
             (sets[HospitalAt(row) + 1, isTested[_patientOf[row]] ? 1 : 0] ??= []).Add(row);
-        var sorted = new Records[hospitals.Length, 2];
+        var sorted = new PatientRecords[hospitals.Length, 2];
         Parallel.For(0, sorted.Length, k => sorted[k / 2, k % 2] = Sort(content, sets[k / 2 + 1, k % 2], orderKeys));
         var records = hospitals.Select((one, h) => new HospitalRecords(one, sorted[h, 0], sorted[h, 1])).ToList();
         _notes.CheckTraining(records);
@@ -164,18 +164,18 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
     private bool Stays(HospitalRecords one) =>
         one.Train.Rows.Length > 0 || only is not null && _roles.HeldOutColumn is null && holdout.Share is not null;
 
-    private Records Sort(Table content, List<int>? rows, UInt128[]? orderKeys)
+    private PatientRecords Sort(Table content, List<int>? rows, UInt128[]? orderKeys)
     {
         int[] order = [.. rows ?? []];
         var keys = _roles.PatientColumn is { } ids
             ? KeyByPatient(ids, order)
             : Array.ConvertAll(order, row => orderKeys![row]);
-        return Records.Of(content, Array.ConvertAll(CountingSort.OrderOf(keys), i => order[i]), _patientOf);
+        return PatientRecords.Of(content, Array.ConvertAll(CountingSort.OrderOf(keys), i => order[i]), _patientOf);
     }
 
     private UInt128[] KeyByPatient(Column ids, int[] rows)
     {
-        var patientKeys = RowKeys.OfPatients(ids, rows);
+        var patientKeys = RowHashes.OfPatients(ids, rows);
         var keys = new UInt128[rows.Length];
         // Without row keys, each patient has one row.
         for (var i = 0; i < keys.Length; i++)
@@ -183,19 +183,21 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         return keys;
     }
 
-    private ulong[] DrawLots()
+    private ulong[] HashPatients()
     {
-        var lots = _roles.PatientColumn is { } ids ? holdout.LotsOf(ids.Words) : holdout.LotsOf(_rowKeys!);
-        return Array.ConvertAll(_patientOf, patient => lots[patient]);
+        var patientHashes = _roles.PatientColumn is { } ids
+            ? holdout.HashPatients(ids.Words)
+            : holdout.HashPatients(_rowKeys!);
+        return Array.ConvertAll(_patientOf, patient => patientHashes[patient]);
     }
 
-    // They need no secret, because no job with noise for patients has validation patients. So a node draws the same
-    // lots as a simulation. The lowest byte of a hash says nothing about the order of the patients.
-    private byte[] DrawValidationLots(UInt128[]? orderKeys)
+    // They need no secret, because no job with differential privacy for patients has validation patients. So a node
+    // draws the same lots as a simulation. The lowest byte of a hash says nothing about the order of the patients.
+    private byte[] HashForValidation(UInt128[]? orderKeys)
     {
         if (_roles.PatientColumn is not { } ids)
             return Array.ConvertAll(orderKeys!, key => unchecked((byte)key));
-        var keys = RowKeys.OfWords(ids.Words);
+        var keys = RowHashes.OfWords(ids.Words);
         return Array.ConvertAll(_patientOf, patient => unchecked((byte)keys[patient]));
     }
 

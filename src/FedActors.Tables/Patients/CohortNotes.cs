@@ -7,8 +7,8 @@ namespace FedActors.Tables.Patients;
 /// </summary>
 internal sealed class CohortNotes(Table table)
 {
-    private const int MostSpellings = 200_000;
-    private const int MostNamed = 10;
+    private const int MaxSpellings = 200_000;
+    private const int MaxNamed = 10;
 
     // Fewer equal rows can be chance.
     private const int Enough = 20;
@@ -53,8 +53,8 @@ internal sealed class CohortNotes(Table table)
                 $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts "
                 + "several times in the model. If a join or the export has repeated the rows, write: SELECT DISTINCT.");
         var largest = patientOf.CountBy(patient => patient).Select(one => one.Value).OrderDescending().Take(2).ToList();
-        if (largest is [>= Enough and var most, var next] && most > 10 * next)
-            _notes.Add($"One id in the column patient has {most:#,0} records, and no other has more than {next:#,0}. "
+        if (largest is [>= Enough and var max, var next] && max > 10 * next)
+            _notes.Add($"One id in the column patient has {max:#,0} records, and no other has more than {next:#,0}. "
                 + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
     }
 
@@ -77,7 +77,7 @@ internal sealed class CohortNotes(Table table)
                 + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
         else if (shared > 0)
             _notes.Add($"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains "
-                + $"or tests everywhere. {string.Join(' ', SharedByHospital().Take(MostNamed))}");
+                + $"or tests everywhere. {string.Join(' ', SharedByHospital().Take(MaxNamed))}");
 
         // Names rows instead of patients, because the report repeats the notes.
         IEnumerable<string> SharedByHospital() => Enumerable.Range(0, table.Rows)
@@ -90,7 +90,7 @@ internal sealed class CohortNotes(Table table)
     public void CheckSpellings(Column? ids)
     {
         // With very many ids, this check would take too long.
-        if (ids is not { Words: { Length: <= MostSpellings } words })
+        if (ids is not { Words: { Length: <= MaxSpellings } words })
             return;
         var people = words.Select(id => id.TrimStart('0')).Distinct(StringComparer.OrdinalIgnoreCase).Count();
         var twins = words.Length - people;

@@ -68,7 +68,7 @@ public static partial class ColumnChecks
     /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
     /// <param name="records">The hospital's training records.</param>
     public static IEnumerable<string> ListSuspicions(
-        IEnumerable<DeclaredColumn> inputs, TargetPlan target, Records records)
+        IEnumerable<DeclaredColumn> inputs, TargetPlan target, PatientRecords records)
     {
         var rows = records.InTableOrder.Rows;
         var firstRows = records.FirstRows;
@@ -271,7 +271,7 @@ public static partial class ColumnChecks
         column.HoldsWords && column.Words.Length > Enough / 2 && NameOfPerson().IsMatch(column.Name);
 
     /// <summary>Which columns of a hospital no model can learn from, one sentence each.</summary>
-    public static IEnumerable<string> Useless(Records records)
+    public static IEnumerable<string> Useless(PatientRecords records)
     {
         var rows = records.InTableOrder.Rows;
         var firstRows = records.FirstRows;
@@ -305,11 +305,11 @@ public static partial class ColumnChecks
         string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
             .Select(row => files?.Text(row) ?? $"row {row + 1}")];
         return rows.Length == 0 ? null : $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} "
-            + $"({ShortList.Of(rows)}). They are left out.";
+            + $"({TruncatedList.Of(rows)}). They are left out.";
     }
 
     /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
-    public static IEnumerable<string> WordsAmongNumbers(IEnumerable<DeclaredColumn> inputs, Records records)
+    public static IEnumerable<string> WordsAmongNumbers(IEnumerable<DeclaredColumn> inputs, PatientRecords records)
     {
         foreach (var input in inputs.Where(input => input.Type != ColumnType.Category))
         {
@@ -329,8 +329,8 @@ public static partial class ColumnChecks
     public static bool IsNumberOfPerson(Column column, int[] rows)
     {
         var seen = new HashSet<double>();
-        var least = double.PositiveInfinity;
-        var most = double.NegativeInfinity;
+        var min = double.PositiveInfinity;
+        var max = double.NegativeInfinity;
         var missing = 0;
         var repeated = 0;
         foreach (var row in rows)
@@ -339,11 +339,11 @@ public static partial class ColumnChecks
             if (double.IsNaN(value) ? ++missing > rows.Length / 10
                 : value != Math.Floor(value) || !seen.Add(value) && ++repeated > rows.Length / 50)
                 return false;
-            least = double.MinNumber(least, value);
-            most = double.MaxNumber(most, value);
+            min = double.MinNumber(min, value);
+            max = double.MaxNumber(max, value);
         }
         return HospitalChecks.IsPatientName(column.Name) || NameOfId().IsMatch(column.Name)
-            || most - least < (double)seen.Count * seen.Count / Different / (1 + repeated);
+            || max - min < (double)seen.Count * seen.Count / Different / (1 + repeated);
     }
 
     // Values of both columns in rows from all over the table, ordered by the target. Empty if the target has few
@@ -398,24 +398,24 @@ public static partial class ColumnChecks
     // Whether thresholds divide the labels without an error.
     private static bool TellsTarget(Column column, IEnumerable<(int Row, double Label)> labelled)
     {
-        var ranges = new Dictionary<double, (double Least, double Most)>();
+        var ranges = new Dictionary<double, (double Min, double Most)>();
         var count = 0;
         foreach (var (row, label) in labelled.Where(one => !double.IsNaN(column.Number(one.Row))))
         {
             var value = column.Number(row);
-            var (least, most) = ranges.GetValueOrDefault(label, (value, value));
-            (least, most) = ranges[label] = (Math.Min(least, value), Math.Max(most, value));
+            var (min, max) = ranges.GetValueOrDefault(label, (value, value));
+            (min, max) = ranges[label] = (Math.Min(min, value), Math.Max(max, value));
             count++;
             foreach (var (other, range) in ranges)
             {
-                if (other != label && most >= range.Least && range.Most >= least)
+                if (other != label && max >= range.Min && range.Most >= min)
                     return false;
             }
         }
         // Among few patients, a good marker can divide the labels too. But it leaves no wide gap.
         var ordered = ranges.Values.Order().ToList();
         return HasTwoFrequentLabels(labelled) && (count >= 5 * Enough || ordered.Zip(ordered.Skip(1))
-            .All(pair => pair.Second.Least - pair.First.Most > ordered.Max(range => range.Most - range.Least)));
+            .All(pair => pair.Second.Min - pair.First.Most > ordered.Max(range => range.Most - range.Min)));
     }
 
     private static bool HasTwoFrequentLabels(IEnumerable<(int Row, double Label)> labelled) =>

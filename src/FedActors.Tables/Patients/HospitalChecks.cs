@@ -112,14 +112,14 @@ public static partial class HospitalChecks
         int HospitalsWith(int code) => codes.Count(one => one.Codes.Contains(code));
 
         static string Names(List<(string Hospital, HashSet<int> Codes)> some) =>
-            ShortList.Of([.. some.Select(one => one.Hospital)], 3);
+            TruncatedList.Of([.. some.Select(one => one.Hospital)], 3);
     }
 
     /// <summary>One note for all hospitals without a training patient.</summary>
     /// <param name="fate">What has become of their patients, such as "held out".</param>
     public static string ExplainIdle(IReadOnlyList<HospitalId> hospitals, string fate)
     {
-        var names = ShortList.Of([.. hospitals.Select(hospital => $"{hospital}")]);
+        var names = TruncatedList.Of([.. hospitals.Select(hospital => $"{hospital}")]);
         var consequence = hospitals.Count == 1 ? $"{names} does not train" : "these hospitals do not train";
         return $"All patients of {names} are {fate}, so {consequence}.";
     }

@@ -4,7 +4,7 @@ namespace FedActors.Tables.Patients;
 public static class MissingCodes
 {
     /// <summary>Finds the rows that are empty, or have one of these codes.</summary>
-    public static Func<int, bool> FindGaps(Column column, IReadOnlyList<string> codes)
+    public static Func<int, bool> FindMissingValues(Column column, IReadOnlyList<string> codes)
     {
         var numbers = codes.Select(Column.NumberOf).Where(double.IsFinite).ToHashSet();
         if (!column.IsText)

@@ -25,7 +25,7 @@ public static partial class NumberChecks
     private static partial Regex NameOfCode();
 
     /// <summary>A sentence about such a column; else null. Of a large table, only some rows are checked.</summary>
-    public static string? Doubt(Column column, int rows)
+    public static string? Concern(Column column, int rows)
     {
         if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
             return null;

@@ -38,7 +38,7 @@ public readonly record struct OutcomePair(int Higher, int Lower)
         double[] different = [.. labels.ToHashSet()];
         Array.Sort(different);
         var ranks = Array.ConvertAll(labels, label => Array.BinarySearch(different, label));
-        var sorted = Array.ConvertAll(CountingSort.OrderOf(ranks, different.Length), place => rows[place]);
+        var sorted = Array.ConvertAll(CountingSort.OrderOf(ranks, different.Length), index => rows[index]);
         var half = (sorted.Length + 1) / 2;
         return sorted.Skip(half).Zip(sorted, (higher, lower) => new OutcomePair(higher, lower))
             .Where(pair => table.Labels[pair.Higher] != table.Labels[pair.Lower]);
@@ -48,7 +48,8 @@ public readonly record struct OutcomePair(int Higher, int Lower)
     private static IEnumerable<OutcomePair> MatchEvents(PatientTable table, int[] rows, bool[] isPaired)
     {
         var outcomes = table.Outcomes;
-        var waiting = new Queue<int>(Enumerable.Range(0, rows.Length).OrderBy(lot => ReadEntry(rows[lot])));
+        var waiting =
+            new Queue<int>(Enumerable.Range(0, rows.Length).OrderBy(patientHash => ReadEntry(rows[patientHash])));
         var entered = new PriorityQueue<int, int>();
         foreach (var row in rows.Where(row => table.Labels[row] == 1).OrderBy(row => outcomes.Times[row]))
         {

@@ -89,7 +89,7 @@ public sealed class PartialLikelihood(PatientTable patients, int[] rows, bool is
         // An input that varies within no risk set must have a variance of exactly 0, so that a fit can name it.
         for (var k = 0; k < Features; k++)
         {
-            var at = length == Features ? k : PackedUpper.RowStart(Features, k);
+            var at = length == Features ? k : PackedSymmetricMatrix.RowStart(Features, k);
             if (Math.Abs(sum[at]) < Rounding * squares[at])
                 sum[at] = 0;
         }
@@ -134,8 +134,8 @@ public sealed class PartialLikelihood(PatientTable patients, int[] rows, bool is
         /// <summary>The number of events that the model expects of each row.</summary>
         public double[] Expected { get; }
 
-        public double ComputeResidual(int place) =>
-            Expected[place] - RowWeights[place] * Patients.Labels[Sets.Rows[place]];
+        public double ComputeResidual(int index) =>
+            Expected[index] - RowWeights[index] * Patients.Labels[Sets.Rows[index]];
 
         /// <summary>For each event: the mean of one input over the rows at risk, weighted by their hazards.</summary>
         public double[] AverageRiskSets(int input)

@@ -119,8 +119,8 @@ public sealed class PatientTable
     public PatientTable Select(int[] rows)
     {
         var values = new double[checked(rows.Length * Features)];
-        foreach (var (place, row) in rows.Index())
-            Row(row).CopyTo(values.AsSpan(place * Features));
+        foreach (var (index, row) in rows.Index())
+            Row(row).CopyTo(values.AsSpan(index * Features));
         return new PatientTable(FeatureNames, values, Outcomes.Select(rows));
     }
 
@@ -135,7 +135,7 @@ public sealed class PatientTable
     public double Score(int row, ReadOnlySpan<double> parameters)
     {
         var bias = parameters.Length > Features ? parameters[Features] : 0;
-        return EightLanes.Dot(parameters[..Features], Row(row)) + bias + (Offsets?[row] ?? 0);
+        return DeterministicSum.Dot(parameters[..Features], Row(row)) + bias + (Offsets?[row] ?? 0);
     }
 
     /// <summary>Pairs of patients whose outcomes differ. Drawn once.</summary>
@@ -227,16 +227,16 @@ public sealed class PatientTable
         var direction = new double[next.Length];
         for (var pass = 0; pass < 20; pass++)
         {
-            TensorPrimitives.Divide(next, Math.Sqrt(EightLanes.Dot(next, next)), direction);
+            TensorPrimitives.Divide(next, Math.Sqrt(DeterministicSum.Dot(next, next)), direction);
             Array.Clear(next);
             for (var row = 0; row < Rows; row++)
             {
-                var score = (EightLanes.Dot(Row(row), direction.AsSpan(..^1)) + direction[^1]) / Rows;
+                var score = (DeterministicSum.Dot(Row(row), direction.AsSpan(..^1)) + direction[^1]) / Rows;
                 TensorPrimitives.MultiplyAdd(Row(row), score, next.AsSpan(..^1), next.AsSpan(..^1));
                 next[^1] += score;
             }
         }
-        return Math.Sqrt(EightLanes.Dot(next, next));
+        return Math.Sqrt(DeterministicSum.Dot(next, next));
     }
 
     private sealed record Standardised(double[] Centres, double[] Scales, PatientTable Table);

@@ -148,8 +148,8 @@ public sealed class RiskSets
     /// <summary>For each event: the mean over the rows that have an event at its time.</summary>
     public double[] AverageTiedRows(double[] ofRows)
     {
-        var means = AverageOwnTie([.. _events.Select(place => ofRows[place])]);
-        return [.. _events.Select(place => means[place])];
+        var means = AverageOwnTie([.. _events.Select(index => ofRows[index])]);
+        return [.. _events.Select(position => means[position])];
     }
 
     private int CountEventsUntil(double time, List<double> tieTimes)

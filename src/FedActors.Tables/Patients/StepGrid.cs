@@ -12,8 +12,8 @@ public sealed class StepGrid
     // Two to four units in the last place of single precision.
     private const double Rounding = 1.0 / (1 << 22);
     private const double RoundingNearZero = 1e-12;
-    private const double LargestShareOfStep = 0.01;
-    private const int MostDecimals = 22;
+    private const double MaxShareOfStep = 0.01;
+    private const int MaxDecimals = 22;
 
     private readonly double _step;
     private readonly double _scale = 1;
@@ -24,7 +24,7 @@ public sealed class StepGrid
     {
         _step = step;
         // In binary, 57 * 0.1 is not 5.7, but 57 * 1 / 10 is.
-        for (var decimals = 0; decimals < MostDecimals && Math.Round(step * _scale) / _scale != step; decimals++)
+        for (var decimals = 0; decimals < MaxDecimals && Math.Round(step * _scale) / _scale != step; decimals++)
             _scale *= 10;
         _scaledStep = Math.Round(step * _scale);
     }
@@ -37,6 +37,6 @@ public sealed class StepGrid
         // Adding 0 turns -0 into 0.
         var multiple = Math.Round(value / _step) * _scaledStep / _scale + 0.0;
         var error = Math.Max(Rounding * Math.Abs(value), RoundingNearZero * _step);
-        return Math.Abs(value - multiple) <= Math.Min(error, LargestShareOfStep * _step) ? multiple : value;
+        return Math.Abs(value - multiple) <= Math.Min(error, MaxShareOfStep * _step) ? multiple : value;
     }
 }

@@ -12,13 +12,13 @@ namespace FedActors.Tables.Patients;
 /// <param name="Columns">In the order of the query. Their names differ, also without upper and lower case.</param>
 public sealed record Table(ImmutableArray<Column> Columns, int Rows)
 {
-    /// <summary>For each row, its patient's <see cref="KeyedHoldout.LotsOf(IReadOnlyList{string})">lot</see>. Null if
-    /// the rows have not been assigned to patients.</summary>
-    public Lazy<ulong[]>? Lots { get; init; }
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.HashPatients(IReadOnlyList{string})">lot</see>.
+    /// Null if the rows have not been assigned to patients.</summary>
+    public Lazy<ulong[]>? PatientHashes { get; init; }
 
     /// <summary>For each row, a public number that follows from its patient alone. It decides who is a validation
     /// patient. Null if the rows have not been assigned to patients.</summary>
-    public Lazy<byte[]>? ValidationLots { get; init; }
+    public Lazy<byte[]>? ValidationHashes { get; init; }
 
     /// <summary>What the user should know about the query's files.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
@@ -46,8 +46,8 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
             : new Column(column.Name, numbers: []));
         return new Table([.. columns], Rows: 0)
         {
-            Lots = new Lazy<ulong[]>(() => []),
-            ValidationLots = new Lazy<byte[]>(() => []),
+            PatientHashes = new Lazy<ulong[]>(() => []),
+            ValidationHashes = new Lazy<byte[]>(() => []),
         };
     }
 
@@ -213,19 +213,19 @@ public sealed partial class Column
     {
         if (_range is not null)
             return _range;
-        var least = double.NaN;
-        var most = double.NaN;
+        var min = double.NaN;
+        var max = double.NaN;
         foreach (var (k, block) in (_numbers ?? [[.. NumbersOfWords]]).Index())
         {
             var numbers = block.AsSpan(0, Math.Min(block.Length, all - k * RowsInBlock));
             foreach (var value in numbers)
             {
                 // False for nearly all values, so that the processor can work ahead.
-                if (!(value >= least && value <= most))
-                    (least, most) = (double.MinNumber(least, value), double.MaxNumber(most, value));
+                if (!(value >= min && value <= max))
+                    (min, max) = (double.MinNumber(min, value), double.MaxNumber(max, value));
             }
         }
-        return _range = Tuple.Create(least, most);
+        return _range = Tuple.Create(min, max);
     }
 
     /// <summary>The numbers of some thousand rows from all over the table, the smallest first.</summary>
@@ -271,7 +271,7 @@ public sealed partial class Column
             _isGuessedText = _isGuessedText,
             Declared = Declared,
             HoldsDates = HoldsDates,
-            PaddedRows = [.. PaddedRows.Select(row => Array.IndexOf(rows, row)).Where(place => place >= 0)],
+            PaddedRows = [.. PaddedRows.Select(row => Array.IndexOf(rows, row)).Where(index => index >= 0)],
         };
     }
 

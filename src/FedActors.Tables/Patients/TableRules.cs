@@ -21,11 +21,11 @@ public static class TableRules
         var fix = "Add the column to the query.";
         if (others.Count > 0)
         {
-            what += $" Also missing: {ShortList.Of([.. others.Select(one => $"'{one}'")])}.";
+            what += $" Also missing: {TruncatedList.Of([.. others.Select(one => $"'{one}'")])}.";
             fix = "Add the columns to the query.";
         }
         var unused = table.Columns.Select(column => column.Name).Except(names, StringComparer.OrdinalIgnoreCase);
-        if (NearestName.Of(missing, unused) is { } nearest)
+        if (SpellingSuggestion.Of(missing, unused) is { } nearest)
             fix = $"Did you mean '{nearest}'?";
         return Refuse(what, fix);
     }

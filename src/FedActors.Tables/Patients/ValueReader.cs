@@ -17,7 +17,7 @@ public abstract class ValueReader
     public abstract void Read(ReadOnlySpan<int> rows, Span<double> into);
 
     /// <summary>The value of each record, in the order of the records.</summary>
-    public double[] Read(Records records)
+    public double[] Read(PatientRecords records)
     {
         var ordered = records.InTableOrder;
         var all = new double[ordered.Rows.Length];
@@ -26,33 +26,33 @@ public abstract class ValueReader
         {
             var count = Math.Min(RowsAtOnce, all.Length - first);
             Read(ordered.Rows.AsSpan(first, count), values.AsSpan(0, count));
-            var places = ordered.Places.AsSpan(first, count);
-            for (var i = 0; i < places.Length; i++)
-                all[places[i]] = values[i];
+            var indices = ordered.Indices.AsSpan(first, count);
+            for (var i = 0; i < indices.Length; i++)
+                all[indices[i]] = values[i];
         }
         return all;
     }
 
     /// <summary>The smallest and the largest value of these records; NaN if they have none.</summary>
-    public (double Least, double Most) FindEnds(Records records)
+    public (double Min, double Most) FindEnds(PatientRecords records)
     {
         var rows = records.InTableOrder.Rows;
         var buffer = new double[Math.Min(RowsAtOnce, rows.Length)];
-        var least = double.NaN;
-        var most = double.NaN;
+        var min = double.NaN;
+        var max = double.NaN;
         for (var first = 0; first < rows.Length; first += RowsAtOnce)
         {
             var values = buffer.AsSpan(0, Math.Min(RowsAtOnce, rows.Length - first));
             Read(rows.AsSpan(first, values.Length), values);
             foreach (var value in values)
             {
-                if (value >= least && value <= most)
+                if (value >= min && value <= max)
                     continue;
-                least = double.MinNumber(least, value);
-                most = double.MaxNumber(most, value);
+                min = double.MinNumber(min, value);
+                max = double.MaxNumber(max, value);
             }
         }
-        return (least, most);
+        return (min, max);
     }
 
     /// <summary>The same values, but an infinite one does not count as missing.</summary>

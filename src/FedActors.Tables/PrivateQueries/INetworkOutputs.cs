@@ -11,5 +11,5 @@ public interface INetworkOutputs
 
     /// <summary>One output for each row of the next expected patient. They are valid until the next call.</summary>
     /// <exception cref="IncidentException">The runner has failed.</exception>
-    ValueTask<double[][]> ComputeAsync(int patient, CancellationToken stop);
+    ValueTask<double[][]> ComputeAsync(int patient, CancellationToken cancellationToken);
 }

@@ -18,7 +18,7 @@ public sealed record QueryColumns(JobContext Job)
     public const int OperationsOfFunction = 20;
 
     // The sums of a job read one set of patients again and again. Only its latest columns are kept.
-    private static readonly ConditionalWeakTable<Records, QueryTable> Computed = [];
+    private static readonly ConditionalWeakTable<PatientRecords, QueryTable> Computed = [];
 
     /// <summary>A selected row is used only if it meets all of them.</summary>
     public ImmutableArray<RowRule> Rules { get; init; } = [];
@@ -67,7 +67,7 @@ public sealed record QueryColumns(JobContext Job)
     internal Fault? Check(Table table) =>
         FindFaults().FirstOrDefault() ?? TableRules.FindMissing(Expressions.SelectMany(one => one.Columns), table);
 
-    internal QueryTable Compute(Records records)
+    internal QueryTable Compute(PatientRecords records)
     {
         if (Computed.TryGetValue(records, out var known) && ReferenceEquals(known.Columns, this))
             return known;

@@ -26,7 +26,7 @@ public sealed class QueryTable
     private readonly int[] _starts;
     private readonly PatientStatus[] _statuses;
 
-    internal QueryTable(QueryColumns columns, Records records)
+    internal QueryTable(QueryColumns columns, PatientRecords records)
     {
         Columns = columns;
         Records = records;
@@ -48,7 +48,7 @@ public sealed class QueryTable
     public QueryColumns Columns { get; }
 
     /// <summary>The rows of this table, in its order.</summary>
-    public Records Records { get; }
+    public PatientRecords Records { get; }
 
     /// <summary>The rules that are false for some selected row. Only the hospital may learn them.</summary>
     public List<RowRule> BrokenRules { get; } = [];
@@ -76,7 +76,7 @@ public sealed class QueryTable
         Values = _values.AsSpan(row * _valueCount, _valueCount),
     };
 
-    private static int[] FindStarts(Records records)
+    private static int[] FindStarts(PatientRecords records)
     {
         var starts = new int[records.Count + 1];
         for (var row = 0; row < records.Rows.Length; row++)
@@ -90,7 +90,7 @@ public sealed class QueryTable
             value = Subnormals.Flush(isUsed ? value : 0);
     }
 
-    private double[] ComputeValues(Records records)
+    private double[] ComputeValues(PatientRecords records)
     {
         var matrix = new double[checked(records.Rows.Length * _valueCount)];
         foreach (var (column, expression) in Columns.Values.Index())
@@ -102,7 +102,7 @@ public sealed class QueryTable
         return matrix;
     }
 
-    private bool[] ApplyRules(Records records, bool[] isSelected)
+    private bool[] ApplyRules(PatientRecords records, bool[] isSelected)
     {
         var isUsable = isSelected.ToArray();
         foreach (var rule in Columns.Rules)
@@ -160,9 +160,9 @@ public sealed class QueryTable
 
         public void Expect(ReadOnlyMemory<int> drawn) => network?.Expect(drawn);
 
-        public async ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop)
+        public async ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken)
         {
-            var outputs = network is null ? null : await network.ComputeAsync(patient, stop);
+            var outputs = network is null ? null : await network.ComputeAsync(patient, cancellationToken);
             var first = table._starts[patient];
             var end = table._starts[patient + 1];
             Array.Clear(_scratch);

@@ -11,10 +11,10 @@ namespace FedActors.Tables.Questions;
 /// </summary>
 /// <param name="Train">The patients that a model learns from.</param>
 /// <param name="Test">The held-out patients, of the same table; may be empty.</param>
-public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
+public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData, IHospitalData
 {
     /// <inheritdoc cref="HospitalRecords.Validation"/>
-    public Records Validation { get => field ?? new(Train.Table, [], []); init; }
+    public PatientRecords Validation { get => field ?? new(Train.Table, [], []); init; }
 
     /// <summary>The patients of the dataset that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }
@@ -23,10 +23,10 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     public bool WantsAdvice { get; init; }
 
     /// <summary>Hears what a check has found here, perhaps more than once. It never throws.</summary>
-    public Action<OwnFinding> OnFinding { get; init; } = _ => { };
+    public Action<LocalFinding> OnFinding { get; init; } = _ => { };
 
     /// <summary>Whether the hospital's officer has marked a finding as checked. It never throws.</summary>
-    public Func<OwnFinding, bool> IsChecked { get; init; } = _ => false;
+    public Func<LocalFinding, bool> IsChecked { get; init; } = _ => false;
 
     /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
     public Func<Task> Close { get; init; } = () => Task.CompletedTask;
@@ -38,13 +38,13 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
 
     public IJobData Restrict(PatientSets sets)
     {
-        var nobody = new Records(Train.Table, [], []);
+        var nobody = new PatientRecords(Train.Table, [], []);
         // Validation patients guide the training, so they belong to its set.
         return sets switch
         {
             PatientSets.Training => With(Train, nobody, Validation),
             PatientSets.HeldOut => With(nobody, Test, nobody),
-            _ => With(Test.Count == 0 ? Train : Records.All([Train, Test]), nobody, Validation),
+            _ => With(Test.Count == 0 ? Train : PatientRecords.All([Train, Test]), nobody, Validation),
         };
     }
 
@@ -52,20 +52,22 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
         ? new Readiness(asked.Columns.Check(Train.Table), 1)
         : ((ITableQuestion)question).Check(this);
 
-    public virtual async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+    public virtual async ValueTask AnswerAsync(
+        IQuestion question, Memory<double> answer, CancellationToken cancellationToken)
     {
         try
         {
-            await ((ITableQuestion)question).AnswerAsync(this, answer, stop);
+            await ((ITableQuestion)question).AnswerAsync(this, answer, cancellationToken);
         }
-        catch (SteeredFitException)
+        catch (ManipulatedFitException)
         {
-            OnFinding(OwnFinding.ContradictedFit);
+            OnFinding(LocalFinding.ContradictedFit);
             throw;
         }
     }
 
-    public virtual ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)
+    public virtual ValueTask<IPatientVectors> SplitByPatientAsync(
+        IQuestion question, CancellationToken cancellationToken)
     {
         var asked = (PrivateQuestion)question;
         return new(Compute(asked.Columns).Run(asked.CreateQuery()));
@@ -75,7 +77,7 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
 
     /// <summary>A simulated hospital has only these rows.</summary>
     public ValueTask<IJobData> OpenAsync(
-        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken) => new(this);
 
     public virtual ValueTask DisposeAsync()
     {
@@ -93,19 +95,19 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     }
 
     /// <summary>The view with only these patients.</summary>
-    protected virtual JobPatients With(Records train, Records test, Records validation) =>
+    protected virtual JobPatients With(PatientRecords train, PatientRecords test, PatientRecords validation) =>
         this with { Train = train, Test = test, Validation = validation, ReadLater = null };
 
     // One broken rule is enough. More lines would take a time that depends on the patients.
     private void TellHospital(QueryTable table, int maxRows)
     {
         if (table.HasExtraRows)
-            OnFinding(new OwnFinding(
+            OnFinding(new LocalFinding(
                 $"Some patients have more than {maxRows} row{(maxRows == 1 ? "" : "s")}, so they add nothing.",
                 "The researcher can select one row of each patient with job.where, or raise "
                 + "job.privacy.rows-per-patient."));
         if (table.BrokenRules.Find(rule => rule.Advice.Length > 0) is { } broken)
-            OnFinding(new OwnFinding($"{broken.Reason} These rows add nothing.", broken.Advice));
+            OnFinding(new LocalFinding($"{broken.Reason} These rows add nothing.", broken.Advice));
     }
 }
 
@@ -116,5 +118,5 @@ public interface ITableQuestion : IQuestion
     Readiness Check(JobPatients patients) => new(null, 1);
 
     /// <inheritdoc cref="IJobData.AnswerAsync"/>
-    ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop);
+    ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken cancellationToken);
 }

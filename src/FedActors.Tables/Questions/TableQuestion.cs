@@ -20,25 +20,26 @@ public sealed record TableQuestion(int Length, Func<JobPatients, CancellationTok
     public static TableQuestion AskForCounts(int length, Func<JobPatients, double[]> count) =>
         new(length, (patients, _) => new(count(patients)));
 
-    /// <summary>Asks for any numbers. <see cref="WideNumbers.Read"/> gives their totals.</summary>
+    /// <summary>Asks for any numbers. <see cref="MultiWordEncoding.Read"/> gives their totals.</summary>
     public static TableQuestion AskForReals(int length, Func<JobPatients, double[]> sum) =>
         AskForReals(length, (patients, _) => new(sum(patients)));
 
     /// <inheritdoc cref="AskForReals(int, Func{JobPatients, double[]})"/>
     public static TableQuestion AskForReals(
         int length, Func<JobPatients, CancellationToken, ValueTask<double[]>> sum) =>
-        new(WideNumbers.Measure(length), async (patients, stop) =>
+        new(MultiWordEncoding.Measure(length), async (patients, cancellationToken) =>
         {
-            var answer = new double[WideNumbers.Measure(length)];
-            WideNumbers.Write(await sum(patients, stop), answer);
+            var answer = new double[MultiWordEncoding.Measure(length)];
+            MultiWordEncoding.Write(await sum(patients, cancellationToken), answer);
             return answer;
         })
         { Reals = length };
 
-    public double[]? AnswerTooLarge() => Reals is { } reals ? WideNumbers.FlagTooLarge(reals) : null;
+    public double[]? AnswerTooLarge() => Reals is { } reals ? MultiWordEncoding.FlagTooLarge(reals) : null;
 
     public Readiness Check(JobPatients patients) => new(TableRules.FindMissing(Columns, patients.Train.Table), 1);
 
-    public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
-        (await Answer(patients, stop)).CopyTo(answer);
+    public async ValueTask AnswerAsync(
+        JobPatients patients, Memory<double> answer, CancellationToken cancellationToken) =>
+        (await Answer(patients, cancellationToken)).CopyTo(answer);
 }

@@ -20,8 +20,8 @@ internal static class BareHost
     private const string Subject = "CN=floor";
 
     /// <summary>The processor time in seconds of a new process that serves and makes one request.</summary>
-    public static async Task<double> MeasureAsync(CancellationToken cancel) =>
-        (await Programs.RunAsync(FloorProcess.Plan("host", $"{FreePorts.Reserve()}"), cancel)).CpuSeconds;
+    public static async Task<double> MeasureAsync(CancellationToken cancellationToken) =>
+        (await Programs.RunAsync(FloorProcess.Plan("host", $"{FreePorts.Reserve()}"), cancellationToken)).CpuSeconds;
 
     public static async Task StartAndAskAsync(int port)
     {

@@ -36,19 +36,20 @@ internal sealed record LeanRound(int Port, string Folder, int Hospitals, int Wei
     private int LastRound => WarmUp + Rounds;
 
     /// <summary>The processor time of one round in seconds, of the hub's and all hospitals' processes.</summary>
-    public async Task<double> MeasureAsync(CancellationToken cancel)
+    public async Task<double> MeasureAsync(CancellationToken cancellationToken)
     {
         var settings = JsonSerializer.Serialize(this);
         List<Process> nodes = [Process.Start(FloorProcess.Plan("hub", settings))!];
         try
         {
-            await nodes[0].StandardOutput.ReadLineAsync(cancel);
+            await nodes[0].StandardOutput.ReadLineAsync(cancellationToken);
             nodes.AddRange(Enumerable.Range(0, Hospitals)
                 .Select(self => Process.Start(FloorProcess.Plan("hospital", settings, $"{self}"))!));
             var seconds = 0.0;
             // The hospitals come first, because the hub of a failed hospital never reports.
             foreach (var node in Enumerable.Reverse(nodes))
-                seconds += double.Parse(await node.StandardOutput.ReadLineAsync(cancel) ?? "The floor has failed.");
+                seconds += double.Parse(
+                    await node.StandardOutput.ReadLineAsync(cancellationToken) ?? "The floor has failed.");
             return seconds;
         }
         finally
@@ -111,7 +112,8 @@ internal sealed record LeanRound(int Port, string Folder, int Hospitals, int Wei
             RandomAccess.FlushToDisk(record);
 
             byte[] pads = [.. all.SelectMany(one => Derive(view, one, []))];
-            byte[] masks = [.. all.SelectMany(one => one == self ? Derive(view, self, []) : Derive(links[one], 0, view))];
+            byte[] masks =
+                [.. all.SelectMany(one => one == self ? Derive(view, self, []) : Derive(links[one], 0, view))];
             links = Array.ConvertAll(links, link => Derive(link, 1, []));
             vector.CopyTo(wire, TagBytes);
             Tag(wire) = MaskStream.Apply(LinearTag.Compute(tagKey, vector, WordBits), wire.AsSpan(TagBytes), WordBits,

@@ -40,8 +40,10 @@ public sealed class JobResultTests
     [Test]
     public void Counts_are_of_persons_and_say_who_was_left_out()
     {
-        using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i // 5 AS age, i >= 250 AS held_out, "
-            + "if(i BETWEEN 50 AND 59, NULL, i % 2 = 0) AS sick FROM range(300) t(i), range(2)", "where = \"age >= 30\"");
+        using var job =
+            Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i // 5 AS age, i >= 250 AS held_out, "
+            + "if(i BETWEEN 50 AND 59, NULL, i % 2 = 0) AS sick FROM range(300) t(i), range(2)",
+            "where = \"age >= 30\"");
 
         var result = Simulate(job);
 
@@ -75,7 +77,7 @@ public sealed class JobResultTests
         var result = new JobResult("job", "regression", []) { MinimumCount = 5 };
         using var text = new StringWriter();
 
-        PaperText.PrintTables(Terminal.ConsoleOn(text, plain: true, colours: false), result);
+        ResultTablePrinter.PrintTables(Terminal.ConsoleOn(text, plain: true, colours: false), result);
 
         Assert.That($"{text}", Does.Contain("are rounded"));
     }
@@ -159,7 +161,8 @@ public sealed class JobResultTests
         [Values("train", "describe")] string analysis, [Values(1, 5)] int minimum)
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, 20 + i % 50 AS age, "
-            + "if(i < 3, NULL, i % 2 = 0) AS sick FROM range(300) t(i)", $"analysis = {analysis}, minimum-count = {minimum}");
+            + "if(i < 3, NULL, i % 2 = 0) AS sick FROM range(300) t(i)",
+            $"analysis = {analysis}, minimum-count = {minimum}");
 
         var result = Simulate(job);
 
@@ -217,8 +220,9 @@ public sealed class JobResultTests
         Assert.That(result.Evaluation!.Patients.Value, Is.EqualTo(1200).Within(120));
         Assert.That(result.Metrics!.Auroc, Is.EqualTo(0.665).Within(0.1));
         var spent = Directory.GetFiles(job.PathOf("out.ledgers"), "*.ledger")
-            .Select(file => LedgerReading.Of(file).Ledger!.Spent).ToList();
-        Assert.That(spent.Select(one => one.Epsilon).Append(result.Privacy.Epsilon!.Value), Has.Exactly(4).InRange(7.99, 8));
+            .Select(file => LedgerContents.Of(file).Ledger!.Spent).ToList();
+        Assert.That(
+            spent.Select(one => one.Epsilon).Append(result.Privacy.Epsilon!.Value), Has.Exactly(4).InRange(7.99, 8));
         Assert.That(spent.Select(one => one.Delta), Is.All.EqualTo(result.Privacy.Delta).Within(1e-15));
     }
 
@@ -306,7 +310,8 @@ public sealed class JobResultTests
         using var job = new MadeUpJob();
         var before = File.ReadAllText(job.PathOf("patients.csv"));
 
-        Assert.That(Fedactors.RunHere("simulate", job.JobFile, "--set", "job.analysis=describe", "--out", job.PathOf()).Error, Does.Contain("FA-3003"));
+        Assert.That(Fedactors.RunHere("simulate", job.JobFile, "--set", "job.analysis=describe", "--out", job.PathOf())
+            .Error, Does.Contain("FA-3003"));
         Assert.That(File.ReadAllText(job.PathOf("patients.csv")), Is.EqualTo(before));
     }
 

@@ -83,7 +83,7 @@ public sealed class CheckedPlanTests
     {
         var job = TrainKind.Bind(run.Job);
         var invited = run.Job.Participation.CountInvited(hospitals);
-        var code = TrainingCode.Choose(job, invited);
+        var code = TrainingEncoding.Choose(job, invited);
         code.Encode(Enumerable.Repeat(code.Range, code.Values).ToArray(), code.WeightCap, new byte[code.Bytes]);
         var training = AnalysisRun.Open(run.Compiled, Plans.OnlyTraining);
         var first = training.PlanRound(training.Start(GlobalModel.None), MadeUpStudy.NameHospitals(invited));

@@ -17,7 +17,7 @@ public sealed class HugeJobTests
         {
             "a long pattern" => [$"{new string('a', 36_000)}*"],
             "many stars" => [string.Concat(Enumerable.Repeat("*a", 50))],
-            "many patterns" => [.. Enumerable.Range(0, NamePattern.MostPatterns).Select(i => $"{i}*"), "a*"],
+            "many patterns" => [.. Enumerable.Range(0, NamePattern.MaxPatterns).Select(i => $"{i}*"), "a*"],
             _ => ["a*"],
         };
         var input = new string('a', kind == "a long input" ? NamePattern.Longest + 1 : 60);

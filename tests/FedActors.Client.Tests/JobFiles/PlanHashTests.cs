@@ -30,7 +30,7 @@ public sealed class PlanHashTests
         foreach (var property in SettingFields.Of(record.GetType()).Select(field => field.Property))
         {
             var value = property.GetValue(record);
-            value ??= property.PropertyType == typeof(Definition) ? new Definition("", "") : null;
+            value ??= property.PropertyType == typeof(NamedExpression) ? new NamedExpression("", "") : null;
             var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
             var isRecord = type.IsClass && type != typeof(string) && type != typeof(NetworkDescription);
             foreach (var change in isRecord ? ChangeEach(value!) : [new Change(property.Name, Alter(value, type))])
@@ -50,7 +50,7 @@ public sealed class PlanHashTests
         TimeSpan time => time + TimeSpan.FromTicks(1),
         ImmutableArray<string> texts => texts.Add(""),
         ImmutableArray<DeclaredColumn> columns => columns.Add(new DeclaredColumn("x", ColumnType.Number)),
-        ImmutableArray<Definition> variables => variables.Add(new Definition("old", "x > 1")),
+        ImmutableArray<NamedExpression> variables => variables.Add(new NamedExpression("old", "x > 1")),
         ImmutableArray<double> times => times.Add(77),
         ImmutableArray<Metric> metrics => metrics.Add(Metric.Auroc),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),

@@ -73,8 +73,8 @@ public sealed class ScriptJobTests : IDisposable
         var plan = Read(JobText());
 
         Assert.That(plan.Patients, Is.Zero);
-        Assert.That(TrainingCode.ChooseRingBits(plan with { Patients = 60 }, hospitals: 3), Is.EqualTo(32));
-        Assert.That(TrainingCode.ChooseRingBits(plan with { Patients = 60 }, hospitals: 60), Is.EqualTo(64));
+        Assert.That(TrainingEncoding.ChooseRingBits(plan with { Patients = 60 }, hospitals: 3), Is.EqualTo(32));
+        Assert.That(TrainingEncoding.ChooseRingBits(plan with { Patients = 60 }, hospitals: 60), Is.EqualTo(64));
     }
 
     [Test]
@@ -86,7 +86,7 @@ public sealed class ScriptJobTests : IDisposable
         var bits =
             from patients in Enumerable.Range(1, 200)
             from rows in (int[])[1, 50]
-            select TrainingCode.ChooseRingBits(
+            select TrainingEncoding.ChooseRingBits(
                 plan with { Patients = 7 * patients * rows, DistinctPatients = 7 * patients }, hospitals);
 
         Assert.That(bits.Distinct().Count(), Is.EqualTo(1));
@@ -151,8 +151,8 @@ public sealed class ScriptJobTests : IDisposable
             Throws.InstanceOf<FaultException>().With.Message.Contains("job.model.settings."));
 
     [TestCase(1, "../other", false)]
-    [TestCase(ScriptSetting.MostSettings + 1, "1", false)]
-    [TestCase(ScriptSetting.MostSettings, "1", true)]
+    [TestCase(ScriptSetting.MaxSettings + 1, "1", false)]
+    [TestCase(ScriptSetting.MaxSettings, "1", true)]
     public void A_hospital_checks_the_settings_of_a_compiled_job_again(int count, string value, bool isAccepted)
     {
         var job = JobContext.Read(Submit(JobText()).Job);
@@ -189,7 +189,8 @@ public sealed class ScriptJobTests : IDisposable
     [TestCase("net.so", "No officer could read")]
     [TestCase("lost.py", "cannot be read")]
     [Platform(Exclude = "Win")]
-    public void No_file_travels_that_lies_outside_the_folder_or_that_could_deceive_an_officer(string name, string reason)
+    public void No_file_travels_that_lies_outside_the_folder_or_that_could_deceive_an_officer(
+        string name, string reason)
     {
         Write("outer/a.py", "n\u0435t.py", "net.so");
         File.CreateSymbolicLink(PathOf("link"), "/etc");

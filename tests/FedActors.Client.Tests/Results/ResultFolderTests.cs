@@ -191,7 +191,8 @@ public sealed class ResultFolderTests
             "threshold",
         ]));
         Assert.That((string?)model["inputs"]![29], Is.EqualTo("`feature 29`"));
-        Assert.That(((string?)model["design"]!["columns"]![3]!["name"], (double?)model["design"]!["features"]![3]!["centre"]),
+        Assert.That(
+            ((string?)model["design"]!["columns"]![3]!["name"], (double?)model["design"]!["features"]![3]!["centre"]),
             Is.EqualTo(("feature 3", 3.5)));
         Assert.That(TrainedModel.Read(_folder).Parameters, Is.EqualTo(MadeUpRun.Model.Parameters));
     }
@@ -204,8 +205,10 @@ public sealed class ResultFolderTests
         var length = (int)BinaryPrimitives.ReadUInt64LittleEndian(file);
         Assert.That(length % 8, Is.Zero);
         var header = JsonNode.Parse(Encoding.UTF8.GetString(file, 8, length))!;
-        Assert.That(header["weights"]!.ToJsonString(), Is.EqualTo("""{"dtype":"F64","shape":[30],"data_offsets":[0,240]}"""));
-        Assert.That(header["bias"]!.ToJsonString(), Is.EqualTo("""{"dtype":"F64","shape":[1],"data_offsets":[240,248]}"""));
+        Assert.That(
+            header["weights"]!.ToJsonString(), Is.EqualTo("""{"dtype":"F64","shape":[30],"data_offsets":[0,240]}"""));
+        Assert.That(
+            header["bias"]!.ToJsonString(), Is.EqualTo("""{"dtype":"F64","shape":[1],"data_offsets":[240,248]}"""));
         Assert.That(header["__metadata__"]!.AsObject().All(pair => pair.Value!.GetValueKind() == JsonValueKind.String),
             Is.True);
         Assert.That(file, Has.Length.EqualTo(8 + length + 248), "no byte without a tensor");

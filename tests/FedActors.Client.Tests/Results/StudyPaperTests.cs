@@ -49,43 +49,44 @@ public sealed class StudyPaperTests
     [Test]
     public void One_honest_hospital_shows_that_a_job_ran_before_it_was_planned()
     {
-        var honest = WriteDiary(1);
+        var honest = WriteTimeline(1);
         honest = honest with { Jobs = [.. honest.Jobs.Select(job => job with { IsPlanned = false })] };
 
-        var paper = Write(Tell([First, Second], new() { [Hospitals[0]] = WriteDiary(1), [Hospitals[1]] = honest }));
+        var paper = Write(Tell([First, Second], new() { [Hospitals[0]] = WriteTimeline(1), [Hospitals[1]] = honest }));
 
         Assert.That(paper.Results[^1].Mark, Does.StartWith("Exploring, because it ran before the study planned it"));
     }
 
-    [TestCase("anything", ResultStanding.Exploring)]
-    [TestCase("changed", ResultStanding.Amended)]
-    [TestCase("kept", ResultStanding.Prespecified)]
-    public void A_job_is_marked_no_better_than_the_source_of_its_model(string source, ResultStanding standing)
+    [TestCase("anything", Prespecification.Exploring)]
+    [TestCase("changed", Prespecification.Amended)]
+    [TestCase("kept", Prespecification.Prespecified)]
+    public void A_job_is_marked_no_better_than_the_source_of_its_model(string source, Prespecification status)
     {
         var heir = Plan("heir");
         heir = heir with { Terms = heir.Terms with { StartFrom = source } };
         var versions = Array.ConvertAll(
             [First, Second], version =>
                 version with { Plan = version.Plan with { Jobs = version.Plan.Jobs.Add(heir) } });
-        var diary = new StudyDiary(March, [.. versions.Select(one => new ReceivedVersion(one.Hash, January))], [], []);
+        var diary =
+            new StudyTimeline(March, [.. versions.Select(one => new ReceivedVersion(one.Hash, January))], [], []);
 
-        Assert.That(Tell(versions, new() { [Hospitals[0]] = diary }).Judge("heir"), Is.EqualTo(standing));
+        Assert.That(Tell(versions, new() { [Hospitals[0]] = diary }).Judge("heir"), Is.EqualTo(status));
     }
 
     [Test]
     public void A_withheld_diary_leaves_corrected_data_unknown() => Assert.That(
-        Write(Tell([First, Second], new() { [Hospitals[0]] = WriteDiary(1) })).History.Paragraphs,
+        Write(Tell([First, Second], new() { [Hospitals[0]] = WriteTimeline(1) })).History.Paragraphs,
         Has.One.Contain("Whether paris replaced any data is unknown").And.None.Contain("Corrected data: none"));
 
     [Test]
     public void Other_hospitals_amend_every_job()
     {
         var wider = First with { Plan = First.Plan with { Version = 2, Hospitals = [.. Hospitals, new("rome")] } };
-        var diary = new StudyDiary(March, [new(First.Hash, January), new(wider.Hash, March)], [], []);
+        var diary = new StudyTimeline(March, [new(First.Hash, January), new(wider.Hash, March)], [], []);
 
         var history = Tell([First, wider], new() { [Hospitals[0]] = diary });
 
-        Assert.That(history.Judge("kept"), Is.EqualTo(ResultStanding.Amended));
+        Assert.That(history.Judge("kept"), Is.EqualTo(Prespecification.Amended));
     }
 
     [Test]
@@ -93,15 +94,15 @@ public sealed class StudyPaperTests
     {
         var swapped = Second with { Plan = Second.Plan with { Version = 1 } };
 
-        Assert.That(Tell([Second]).Judge("added"), Is.EqualTo(ResultStanding.Unconfirmed));
-        Assert.That(Tell([swapped, Second]).Judge("added"), Is.EqualTo(ResultStanding.Unconfirmed));
-        Assert.That(Tell([swapped, Second], []).Judge("added"), Is.EqualTo(ResultStanding.Unconfirmed));
+        Assert.That(Tell([Second]).Judge("added"), Is.EqualTo(Prespecification.Unconfirmed));
+        Assert.That(Tell([swapped, Second]).Judge("added"), Is.EqualTo(Prespecification.Unconfirmed));
+        Assert.That(Tell([swapped, Second], []).Judge("added"), Is.EqualTo(Prespecification.Unconfirmed));
     }
 
     [Test]
     public void A_diary_that_the_hub_withholds_or_replays_is_named()
     {
-        var old = WriteDiary(snapshot: 1);
+        var old = WriteTimeline(snapshot: 1);
         old = old with { Jobs = old.Jobs[..3] };
 
         var paper = Write(Tell([First, Second], new() { [Hospitals[0]] = old }));
@@ -165,7 +166,7 @@ public sealed class StudyPaperTests
         return new Chapter(job, result) { Run = $"heparin.{run}" };
     }
 
-    private static StudyDiary WriteDiary(int snapshot) => new(
+    private static StudyTimeline WriteTimeline(int snapshot) => new(
         March, [new(First.Hash, January), new(Second.Hash, March)], [new(1, 1, January), new(2, snapshot, March)],
         [
             new("heparin.kept", January, 1, 1) { IsPlanned = true },
@@ -174,8 +175,9 @@ public sealed class StudyPaperTests
             .. Chapters.Select(chapter => new BegunJob(chapter.Run, March, 2, snapshot) { IsPlanned = true }),
         ]);
 
-    private static StudyHistory Tell(SignedStudy[] versions, Dictionary<HospitalId, StudyDiary>? diaries = null) => new(
-        [.. versions], diaries ?? new() { [Hospitals[0]] = WriteDiary(1), [Hospitals[1]] = WriteDiary(2) },
+    private static StudyHistory Tell(SignedStudy[] versions, Dictionary<HospitalId, StudyTimeline>? timelines = null) =>
+        new(
+        [.. versions], timelines ?? new() { [Hospitals[0]] = WriteTimeline(1), [Hospitals[1]] = WriteTimeline(2) },
         (job, _) => job.Hash);
 
     private static StudyPaper Write(StudyHistory history) => new(Second.Plan, Chapters, history);

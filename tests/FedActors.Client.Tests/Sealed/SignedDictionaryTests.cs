@@ -22,8 +22,8 @@ public sealed class SignedDictionaryTests
 
     private static readonly DeclaredColumn Age = new("age", ColumnType.Number) { Unit = "years", Step = 0.1 };
 
-    private readonly SiteKey _hub = SiteKey.Create(SecureRandomSource.Instance);
-    private readonly SiteKey _berlin = SiteKey.Create(SecureRandomSource.Instance);
+    private readonly SigningKey _hub = SigningKey.Create(SecureRandomSource.Instance);
+    private readonly SigningKey _berlin = SigningKey.Create(SecureRandomSource.Instance);
 
     private Roster Roster => new(_hub.Public, [new(new HospitalId("berlin"), _berlin.Public)]);
 
@@ -68,7 +68,7 @@ public sealed class SignedDictionaryTests
     public void The_dictionary_of_a_hospital_outside_the_study_is_refused() =>
         AssertRefused(Reply(_berlin), "ward", hospitals: "lyon,paris");
 
-    private static DatasetDetails Reply(SiteKey signer)
+    private static DatasetDetails Reply(SigningKey signer)
     {
         var offered = new OfferedDataset("ward", [Sex, Age]).SignedBy(signer);
         return new DatasetDetails(offered.Name, ["berlin"], "", offered.Columns, offered.Signature, Differences: []);

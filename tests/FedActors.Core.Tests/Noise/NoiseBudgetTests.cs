@@ -19,7 +19,7 @@ public sealed class NoiseBudgetTests
         [Values(1, 0.05)] double rate, [Values(1, 7, 20)] int parts, [Values(1, 3)] int localSteps)
     {
         var job = CreateJob(new PrivacyPlan(mode, Epsilon: 3, SamplingRate: rate));
-        var budget = new NoiseBudget(job.Privacy) { Parts = 200, DearestSum = 20, SumsPerPart = localSteps };
+        var budget = new NoiseBudget(job.Privacy) { Parts = 200, MostCostlySum = 20, SumsPerPart = localSteps };
         var sum = StepNoise.ForSum(job, budget, length: 1000, parts).ChooseGrid(Hospitals).Event(rate: 1, steps: 1);
         var paid = budget.Terms.Release with { Steps = parts * localSteps };
 
@@ -35,7 +35,7 @@ public sealed class NoiseBudgetTests
         var budget = new NoiseBudget(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 1, SamplingRate: 0.1))
         {
             Parts = 10,
-            DearestSum = 5,
+            MostCostlySum = 5,
         };
 
         Assert.That(new StepNoise(budget, 1, 100) { Parts = 1 }.IsCovered(), Is.True);
@@ -45,7 +45,8 @@ public sealed class NoiseBudgetTests
     [Test]
     public void The_ledger_repeats_the_dearest_sum_once_and_then_refuses_what_is_not_left()
     {
-        var budget = new NoiseBudget(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 1)) { Parts = 10, DearestSum = 6 };
+        var budget =
+            new NoiseBudget(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 1)) { Parts = 10, MostCostlySum = 6 };
         var ledger = PrivacyLedger.From(PrivacyLedger.Open("ward", new(null, 0), Limit, DateTimeOffset.UnixEpoch));
 
         foreach (var (round, attempt, parts) in new[] { (1, 1, 6), (1, 2, 6), (2, 1, 3) })

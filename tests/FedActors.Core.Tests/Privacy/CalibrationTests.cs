@@ -15,7 +15,7 @@ public sealed class CalibrationTests
         {
             double Spent(double noise) =>
                 RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).Spent(1e-6).Epsilon;
-            var (found, spent) = Calibration.Noise(RdpAccountant.Standard, epsilon, 1e-6, rate, steps);
+            var (found, spent) = NoiseCalibration.Noise(RdpAccountant.Standard, epsilon, 1e-6, rate, steps);
 
             Assert.That(spent.Epsilon, Is.LessThanOrEqualTo(epsilon).And.EqualTo(Spent(found)));
             Assert.That(Spent(found * (1 - 2e-9)), Is.GreaterThan(epsilon));
@@ -28,7 +28,7 @@ public sealed class CalibrationTests
     {
         foreach (var row in ReferenceTable.Of("i_calibrated_sigma_rdp"))
             Assert.That(
-                Calibration.Noise(RdpAccountant.Standard, row["target_eps"], row["delta"], row["q"],
+                NoiseCalibration.Noise(RdpAccountant.Standard, row["target_eps"], row["delta"], row["q"],
                     row.Steps).NoiseMultiplier,
                 Is.LessThanOrEqualTo(row["sigma_dp_accounting_tol1e-6"] * (1 + 1e-5)), row.Line);
     }
@@ -44,7 +44,7 @@ public sealed class CalibrationTests
                 Is.EqualTo(row["epsilon"]).Within(1e-9).Percent, row.Line);
         foreach (var row in ReferenceTable.Of("dp_sigma", "learning"))
             Assert.That(
-                Calibration.Noise(RdpAccountant.Integer, row["epsilon"], row["delta"], row["q"], row.Steps)
+                NoiseCalibration.Noise(RdpAccountant.Integer, row["epsilon"], row["delta"], row["q"], row.Steps)
                     .NoiseMultiplier,
                 Is.EqualTo(row["sigma"]).Within(1e-6).Percent, row.Line);
     }
@@ -55,23 +55,24 @@ public sealed class CalibrationTests
         var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(0.02, 1.4, 500));
 
         Assert.That(
-            Calibration.Noise(spent, 3, 1e-6, 0.02, 500).NoiseMultiplier,
-            Is.GreaterThan(Calibration.Noise(RdpAccountant.Standard, 3, 1e-6, 0.02, 500).NoiseMultiplier));
+            NoiseCalibration.Noise(spent, 3, 1e-6, 0.02, 500).NoiseMultiplier,
+            Is.GreaterThan(NoiseCalibration.Noise(RdpAccountant.Standard, 3, 1e-6, 0.02, 500).NoiseMultiplier));
         Assert.That(
-            Assert.Throws<FaultException>(() => Calibration.Noise(spent, 0.5, 1e-6, 0.02, 1))!.Faults.Single().Number,
+            Assert.Throws<FaultException>(() => NoiseCalibration.Noise(spent, 0.5, 1e-6, 0.02, 1))!.Faults.Single()
+                .Number,
             Is.EqualTo(PrivacyFaults.BudgetOutOfReach));
     }
 
     [Test]
     public void Where_no_noise_is_needed_the_least_is_given() =>
-        Assert.That(Calibration.Noise(RdpAccountant.Standard, 1e6, 1e-3, 0.5, 1).NoiseMultiplier,
-            Is.EqualTo(PrivacyRange.LeastNoiseMultiplier));
+        Assert.That(NoiseCalibration.Noise(RdpAccountant.Standard, 1e6, 1e-3, 0.5, 1).NoiseMultiplier,
+            Is.EqualTo(PrivacyRange.MinNoiseMultiplier));
 
     [Test]
     public void Every_bad_argument_is_reported() =>
         Assert.That(
             Assert.Throws<FaultException>(() =>
-                Calibration.Noise(RdpAccountant.Standard, 0, 1, 2, 0))!.Faults.Select(fault => fault.Number),
+                NoiseCalibration.Noise(RdpAccountant.Standard, 0, 1, 2, 0))!.Faults.Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])
             [
                 PrivacyFaults.EpsilonOutOfRange, PrivacyFaults.DeltaOutOfRange, PrivacyFaults.SamplingRateOutOfRange,

@@ -50,7 +50,7 @@ public sealed class ClippedSumTests
     [Test]
     public async Task A_grid_refuses_a_sum_whose_bound_its_noise_does_not_cover()
     {
-        var grid = new NoisyGrid(3, clip: 0.5, noiseMultiplier: 1, shares: 1, bits: 20, mostUnits: 3);
+        var grid = new QuantizationGrid(3, clip: 0.5, noiseMultiplier: 1, shares: 1, bits: 20, maxUnits: 3);
         var sum = await AddAsync((_, _) => { });
 
         Assert.Throws<ArgumentException>(() => grid.Release(sum, 3, new SeededSource(1), new long[3]));

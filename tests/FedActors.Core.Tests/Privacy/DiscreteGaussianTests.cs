@@ -112,8 +112,8 @@ public sealed class DiscreteGaussianTests
         const ulong Seed = 9;
         var gaussian = OfSigma(sigma);
         var (wide, portable) = (new long[50_007], new long[50_007]);
-        gaussian.Fill(new RandomWords(new SeededSource(Seed), 1000), wide, accelerated: true);
-        gaussian.Fill(new RandomWords(new SeededSource(Seed), 1000), portable, accelerated: false);
+        gaussian.Fill(new RandomWordBuffer(new SeededSource(Seed), 1000), wide, accelerated: true);
+        gaussian.Fill(new RandomWordBuffer(new SeededSource(Seed), 1000), portable, accelerated: false);
         Assert.That(wide, Is.EqualTo(portable), $"seed {Seed}");
     }
 
@@ -185,7 +185,7 @@ public sealed class DiscreteGaussianTests
             (block[0], block[8]) = ((ulong)(rare >> 8), (ulong)(rare & 255));
             var (word, coin) = (random.NextUInt64(), random.NextUInt64());
             var guide = new ScriptedSource([0]);
-            var drawn = gaussian.Table.DrawRest(word, new RandomWords(guide, 1));
+            var drawn = gaussian.Table.DrawRest(word, new RandomWordBuffer(guide, 1));
             if (guide.Taken > 0 || drawn % 2 == 0)
                 continue;
             var noise = new long[1];
@@ -260,7 +260,7 @@ public sealed class DiscreteGaussianTests
         }
     }
 
-    // Rounds the variance up, as NoisyGrid does.
+    // Rounds the variance up, as QuantizationGrid does.
     private static DiscreteGaussian OfSigma(double sigma) =>
         new((Rational.Of(sigma) * Rational.Of(sigma)).CeilingTo(1 << 20));
 

@@ -48,10 +48,11 @@ public class KeyedHoldoutTests
     public void Groups_are_of_similar_size_and_tell_nothing_about_who_is_held_out()
     {
         var (holdout, ids) = (new KeyedHoldout(Key), Ids(100_000));
-        var (lots, isHeldOut) = (holdout.LotsOf(ids), holdout.HoldsOut(ids));
-        var sizes = lots.CountBy(lot => KeyedHoldout.PartOf(lot, 20)).Select(group => group.Value).ToArray();
+        var (patientHashes, isHeldOut) = (holdout.HashPatients(ids), holdout.HoldsOut(ids));
+        var sizes = patientHashes.CountBy(patientHash => KeyedHoldout.PartOf(patientHash, 20))
+            .Select(group => group.Value).ToArray();
         Assert.That(sizes, Has.Length.EqualTo(20).And.All.EqualTo(5000).Within(5 * Math.Sqrt(5000)));
-        Assert.That(lots.Where((lot, i) => isHeldOut[i] && KeyedHoldout.PartOf(lot, 20) == 0).Count(),
+        Assert.That(patientHashes.Where((lot, i) => isHeldOut[i] && KeyedHoldout.PartOf(lot, 20) == 0).Count(),
             Is.EqualTo(1000).Within(5 * Math.Sqrt(1000)));
     }
 

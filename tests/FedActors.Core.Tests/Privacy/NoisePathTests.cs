@@ -18,11 +18,12 @@ public sealed class NoisePathTests
         .Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
 
     // The sources of random bits. Any code that uses them could generate noise.
-    private static readonly Type[] Bits = [typeof(IRandomSource), typeof(RandomWords)];
+    private static readonly Type[] Bits = [typeof(IRandomSource), typeof(RandomWordBuffer)];
 
-    // These types pass random bits on and also use doubles. NoisyGrid.md explains how NoisyGrid keeps the two apart.
+    // These types pass random bits on and also use doubles. QuantizationGrid.md explains how QuantizationGrid keeps the
+    // two apart.
     // PoissonSampling compares only integers.
-    private static readonly Type[] Exceptions = [typeof(NoisyGrid), typeof(PoissonSampling)];
+    private static readonly Type[] Exceptions = [typeof(QuantizationGrid), typeof(PoissonSampling)];
 
     [Test]
     public void No_floating_point_stands_in_the_path_of_the_noise()
@@ -50,8 +51,8 @@ public sealed class NoisePathTests
         }
         Assert.That(reached.Select(method => Outermost(method.DeclaringType!).Name), Is.SupersetOf((string[])
         [
-            "DiscreteGaussian", "GaussianBlock", "DyadicTable", "InversionTable", "RandomWords",
-            "CounterSource", "NoiseStream", "FixedPointEnclosure",
+            "DiscreteGaussian", "GaussianBlock", "DyadicTable", "InversionTable", "RandomWordBuffer",
+            "AesRandomSource", "NoiseStream", "FixedPointInterval",
         ]), "the scan found the noise's code");
     }
 

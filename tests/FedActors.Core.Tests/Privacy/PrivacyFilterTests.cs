@@ -92,7 +92,8 @@ public sealed class PrivacyFilterTests
 
     [Test]
     public void Charging_the_extra_spending_of_a_lost_copy_covers_its_jobs_despite_other_grants() =>
-        Gen.Select(Gen.Int[2, 4096], Gen.Double[-9, -0.5], Gen.Double[-1, 6].Array[3]).Sample((order, logDelta, noises) =>
+        Gen.Select(Gen.Int[2, 4096], Gen.Double[-9, -0.5], Gen.Double[-1, 6].Array[3])
+            .Sample((order, logDelta, noises) =>
         {
             var jobs = noises.Select(logNoise => Job(Math.Pow(10, logNoise))).ToArray();
             PrivacyFilter Of(params int[] some) => some.Aggregate(

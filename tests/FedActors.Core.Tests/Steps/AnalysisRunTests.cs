@@ -20,14 +20,14 @@ public sealed class AnalysisRunTests
 
     private static readonly JobContext Noisy = Plain.With(new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1));
 
-    private static readonly NoiseBudget Budget = new(Noisy.Privacy) { Parts = 4, DearestSum = 3 };
+    private static readonly NoiseBudget Budget = new(Noisy.Privacy) { Parts = 4, MostCostlySum = 3 };
 
     [Test]
     public void All_sums_of_a_job_share_one_grant_and_each_is_charged_with_its_parts()
     {
         var run = Open(Noisy, Budget, new Count(Budget, 1), new Count(Budget, 3));
 
-        var first = run.PlanRound(State.Empty, Hospitals);
+        var first = run.PlanRound(AnalysisState.Empty, Hospitals);
         var second = run.PlanRound(Update(first), Hospitals);
         var charges = new[] { first.Price(new RoundId("job", 1, 1)), second.Price(new RoundId("job", 2, 1)) };
 
@@ -38,19 +38,19 @@ public sealed class AnalysisRunTests
 
     [Test]
     public void A_step_cannot_leave_out_the_noise_of_its_job() =>
-        AssertMismatch(() => Open(Noisy, Budget, new Count(Budget: null)).NextStep(State.Empty));
+        AssertMismatch(() => Open(Noisy, Budget, new Count(Budget: null)).NextStep(AnalysisState.Empty));
 
     [TestCase(0)]
     [TestCase(4)]
     public void A_step_takes_from_one_part_to_those_of_the_dearest_sum(int parts) =>
-        AssertMismatch(() => Open(Noisy, Budget, new Count(Budget, parts)).NextStep(State.Empty));
+        AssertMismatch(() => Open(Noisy, Budget, new Count(Budget, parts)).NextStep(AnalysisState.Empty));
 
     [Test]
     public void Neither_a_step_nor_its_analysis_can_choose_another_epsilon()
     {
         var weaker = Budget with { Privacy = Noisy.Privacy with { Epsilon = 8 } };
 
-        AssertMismatch(() => Open(Noisy, Budget, new Count(weaker)).NextStep(State.Empty));
+        AssertMismatch(() => Open(Noisy, Budget, new Count(weaker)).NextStep(AnalysisState.Empty));
         AssertMismatch(() => Open(Noisy, weaker, new Count(weaker)));
     }
 
@@ -58,7 +58,7 @@ public sealed class AnalysisRunTests
     public void An_analysis_cannot_spend_more_parts_than_its_budget_has()
     {
         var run = Open(Noisy, Budget, new Count(Budget, 3), new Count(Budget, 2));
-        var state = Update(run.PlanRound(State.Empty, Hospitals));
+        var state = Update(run.PlanRound(AnalysisState.Empty, Hospitals));
 
         AssertMismatch(() => run.NextStep(state));
     }
@@ -76,11 +76,11 @@ public sealed class AnalysisRunTests
             Plain.Terms with { Participation = new ParticipationRules { MinimumSampleShare = 0.5 } }
         };
         var round = Open(job, planned: null, new Count(Budget: null) { FullWeight = 100 })
-            .PlanRound(State.Empty, Hospitals);
+            .PlanRound(AnalysisState.Empty, Hospitals);
         var sum = AddZeros(round);
 
-        Assert.That(round.FindShortage(sum with { TotalWeight = 50 }), Is.Null);
-        Assert.That(round.FindShortage(sum with { TotalWeight = 49 }), Is.Not.Null);
+        Assert.That(round.FindShortfall(sum with { TotalWeight = 50 }), Is.Null);
+        Assert.That(round.FindShortfall(sum with { TotalWeight = 49 }), Is.Not.Null);
     }
 
     [Test]
@@ -131,11 +131,11 @@ public sealed class AnalysisRunTests
     private static AnalysisRun Open(JobContext job, NoiseBudget? planned, params Count[] steps) =>
         AnalysisRun.Open(job.Compile(), read => new Counts(read, planned, steps));
 
-    private static State Update(RoundTask round) => round.Run.Update(round, AddZeros(round));
+    private static AnalysisState Update(RoundTask round) => round.Run.Update(round, AddZeros(round));
 
     private static DecodedSum AddZeros(RoundTask round)
     {
-        var code = round.Code;
+        var code = round.Encoding;
         var vector = new byte[code.Bytes];
         code.EncodeWhole([0], weight: 1, vector);
         var sum = new ModularSum(code.RingBits, code.Bytes);
@@ -153,10 +153,10 @@ public sealed class AnalysisRunTests
 
     private sealed class Counts(JobContext job, NoiseBudget? planned, Count[] steps) : IAnalysis
     {
-        public Disclosure Limits { get; } =
+        public AnalysisLimits Limits { get; } =
             new(steps.Length) { Noise = planned is null ? [] : [StepNoise.ForSum(job, planned, 1, 1)] };
 
-        public Step? NextStep(State state)
+        public Step? NextStep(AnalysisState state)
         {
             if (steps.ElementAtOrDefault(state.Sums) is not { } count)
                 return null;
@@ -164,8 +164,8 @@ public sealed class AnalysisRunTests
             return new SumStep("count", job, count, noise) { FullWeight = count.FullWeight };
         }
 
-        public State Update(State state, OpenSum sum) => state;
+        public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state;
 
-        public JobResult Finish(State state, JobResult result) => result;
+        public JobResult Finish(AnalysisState state, JobResult result) => result;
     }
 }

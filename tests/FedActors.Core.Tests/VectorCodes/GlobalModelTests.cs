@@ -30,7 +30,8 @@ public class GlobalModelTests
 
     [Test]
     public void The_state_is_part_of_the_models_hash() =>
-        Assert.That(GlobalModel.Of(Parameters.AsSpan(), [7]).Hash, Is.Not.EqualTo(GlobalModel.Of(Parameters.AsSpan(), [8]).Hash));
+        Assert.That(GlobalModel.Of(Parameters.AsSpan(), [7]).Hash,
+            Is.Not.EqualTo(GlobalModel.Of(Parameters.AsSpan(), [8]).Hash));
 
     [Test]
     public void Bytes_that_hold_fewer_numbers_than_the_model_are_refused() =>

@@ -7,7 +7,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Data.Tests.Networks;
 
-/// <summary>The node's side of the pipes. A made-up interpreter stands for both processes, and obeys each file.</summary>
+/// <summary>The node's side of the pipes. A made-up interpreter stands for both processes, and obeys each
+/// file.</summary>
 [Category(Needs.Programs)]
 [Platform(Include = "Linux")]
 public sealed class PythonRunnerTests : IDisposable

@@ -70,7 +70,7 @@ public sealed class DeclaredValuesTests
     [Test]
     public void A_copied_date_keeps_its_spelling()
     {
-        var (table, _) = PatientQuery.ReadAny(_files.Query("FROM 'us.csv'"), isCopied: _ => true);
+        var (table, _) = PatientSqlQuery.ReadAny(_files.Query("FROM 'us.csv'"), isCopied: _ => true);
 
         Assert.That(table.Find("seen")!.Text(0), Is.EqualTo("02/01/2018"));
     }

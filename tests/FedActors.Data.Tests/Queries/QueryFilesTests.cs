@@ -66,7 +66,8 @@ public sealed class QueryFilesTests
     [TestCase("crp\tph", "\t")]
     public void Decimal_commas_in_every_cell_do_not_become_the_marks_between_cells(string header, string mark)
     {
-        _files.Write("labs.csv", $"{header}\n" + string.Concat(Enumerable.Range(1, 40).Select(row => $"{row},5{mark}7,4\n")));
+        _files.Write(
+            "labs.csv", $"{header}\n" + string.Concat(Enumerable.Range(1, 40).Select(row => $"{row},5{mark}7,4\n")));
         Assert.That(_files.Read("FROM 'labs.csv'").Columns.Select(column => (column.Name, column.Number(0))),
             Is.EqualTo(new[] { ("crp", 1.5), ("ph", 7.4) }));
     }
@@ -78,7 +79,8 @@ public sealed class QueryFilesTests
         SaveAsUtf8("latin.csv");
         Assert.That(() => _files.Read("SELECT age FROM 'p.csv', 'latin.csv'"),
             Throws.TypeOf<FaultException>().With.Message.Contain("\"latin.age\""));
-        Assert.That(_files.Read("SELECT latin.age FROM 'p.csv', 'latin.csv' FETCH FIRST 5 ROWS ONLY").Rows, Is.EqualTo(2));
+        Assert.That(
+            _files.Read("SELECT latin.age FROM 'p.csv', 'latin.csv' FETCH FIRST 5 ROWS ONLY").Rows, Is.EqualTo(2));
     }
 
     [Test]
@@ -153,7 +155,8 @@ public sealed class QueryFilesTests
     [TestCase('\t', "{0},090", double.NaN)]
     [TestCase(';', "{0}'090", 3090)]
     [TestCase(';', "{0}\u202F090,125", 3090.125)]
-    public void The_mark_between_cells_does_not_tell_what_a_comma_before_three_digits_means(char mark, string form, double third)
+    public void The_mark_between_cells_does_not_tell_what_a_comma_before_three_digits_means(
+        char mark, string form, double third)
     {
         _files.Write("crp.csv", $"id{mark}crp\n"
             + string.Concat(Enumerable.Range(1, 40).Select(i => $"{i}{mark}{form.Replace("{0}", $"{i}")}\n")));
@@ -229,7 +232,8 @@ public sealed class QueryFilesTests
         _files.Write("b.csv", Encoding.Latin1.GetBytes("name,crp\nJörg,2\n"));
         _files.Write("x/a.csv", Encoding.Latin1.GetBytes("name,crp\nJörg,2\n"));
         Array.ForEach(["a.csv", "b.csv", "x/a.csv"], SaveAsUtf8);
-        Assert.That(_files.Read(query).Columns.Select(column => column.Name), Is.EqualTo(new[] { "name", "age", "crp" }));
+        Assert.That(
+            _files.Read(query).Columns.Select(column => column.Name), Is.EqualTo(new[] { "name", "age", "crp" }));
     }
 
     [Test]
@@ -260,8 +264,10 @@ public sealed class QueryFilesTests
     {
         _files.Write("l.csv", $"name,crp\nAnn,1\n{bob},2\nEve,3\n");
         Assert.That(FaultOf("FROM 'p.csv' JOIN 'l.csv' USING (name)").What, Does.Contain("would lose their rows"));
-        Assert.That(FaultOf("SELECT age::text, true FROM 'p.csv' JOIN 'l.csv' USING (name)").What, Does.Contain("would lose"));
-        Assert.That(_files.Read("SELECT age, crp FROM 'p.csv' p JOIN 'l.csv' l ON lower(p.name) = lower(trim(l.name))").Rows,
+        Assert.That(
+            FaultOf("SELECT age::text, true FROM 'p.csv' JOIN 'l.csv' USING (name)").What, Does.Contain("would lose"));
+        Assert.That(
+            _files.Read("SELECT age, crp FROM 'p.csv' p JOIN 'l.csv' l ON lower(p.name) = lower(trim(l.name))").Rows,
             Is.EqualTo(2));
         Assert.That(_files.Read("FROM 'p.csv' JOIN read_csv('l.csv', types = {'name': 'VARCHAR'}) USING (name)").Rows,
             Is.EqualTo(1));
@@ -443,7 +449,8 @@ public sealed class QueryFilesTests
     {
         _files.Write("lab.csv", "id,crp\n1,1.30\n2,1.3\n");
         Assert.That(_files.Read(query).Columns[0].Text(0), Is.EqualTo("1.3"));
-        Assert.That(PatientQuery.ReadAny(_files.Query(query), _ => true).Table.Columns[0].Number(0), Is.EqualTo(1.3));
+        Assert.That(
+            PatientSqlQuery.ReadAny(_files.Query(query), _ => true).Table.Columns[0].Number(0), Is.EqualTo(1.3));
     }
 
     [TestCase("007", "7", true)]
@@ -462,7 +469,8 @@ public sealed class QueryFilesTests
     public void A_copied_column_keeps_its_spelling([Values("*", "id, x")] string columns)
     {
         _files.Write("new.csv", "id,x\n1.10,2.50\n");
-        var (table, _) = PatientQuery.ReadAny(_files.Query($"SELECT {columns} FROM 'new.csv' WHERE x > 1"), _ => true);
+        var (table, _) =
+            PatientSqlQuery.ReadAny(_files.Query($"SELECT {columns} FROM 'new.csv' WHERE x > 1"), _ => true);
         Assert.That(table.Columns[0].Text(0), Is.EqualTo("1.10"));
     }
 
@@ -476,7 +484,8 @@ public sealed class QueryFilesTests
     }
 
     [Test]
-    public void A_query_with_a_parameter_is_refused() => Assert.That(FaultOf("SELECT $1").What, Does.Contain("parameter"));
+    public void A_query_with_a_parameter_is_refused() =>
+        Assert.That(FaultOf("SELECT $1").What, Does.Contain("parameter"));
 
     [Test]
     public void An_option_counts_only_for_its_own_file()
@@ -489,7 +498,8 @@ public sealed class QueryFilesTests
 
     [Test]
     public void A_late_line_is_neither_rounded_nor_merged(
-        [Values("7.4", "007", "12_3")] string late, [Values(',', ';', '\t')] char mark, [Values("big.csv", "b*.csv")] string name)
+        [Values("7.4", "007", "12_3")] string late, [Values(',', ';', '\t')] char mark,
+        [Values("big.csv", "b*.csv")] string name)
     {
         var usual = $"\"a{mark}\nb\"{mark}1.5{mark}7\n";
         _files.Write("b.csv", $"note{mark}x{mark}y\n{usual}");
@@ -502,17 +512,19 @@ public sealed class QueryFilesTests
 
     [TestCase("0", "5e-1", "x", 0.5)]
     [TestCase("2020-01-02", "2020-01-02 13:10:10", "hour(x)", 13)]
-    public void A_late_exponent_or_time_of_day_is_kept(string usual, string late, string value, double expected)
+    public void A_late_exponent_or_time_of_day_is_kept(string defaultValue, string late, string value, double expected)
     {
-        _files.Write("late.csv", $"k,x\n{string.Concat(Enumerable.Repeat($"1,{usual}\n", 30_000))}2,{late}\n");
-        Assert.That(_files.Read($"SELECT {value} FROM 'late.csv' WHERE k = 2").Columns[0].Number(0), Is.EqualTo(expected));
+        _files.Write("late.csv", $"k,x\n{string.Concat(Enumerable.Repeat($"1,{defaultValue}\n", 30_000))}2,{late}\n");
+        Assert.That(
+            _files.Read($"SELECT {value} FROM 'late.csv' WHERE k = 2").Columns[0].Number(0), Is.EqualTo(expected));
     }
 
     [Test]
     public void Decimals_in_only_the_last_of_many_files_are_kept([Values(30, 3000)] int rows)
     {
         for (var i = 10; i < 25; i++)
-            _files.Write($"many/{i}.csv", "k,x\n" + string.Concat(Enumerable.Repeat(i < 24 ? "1,7\n" : "2,7.4\n", rows)));
+            _files.Write(
+                $"many/{i}.csv", "k,x\n" + string.Concat(Enumerable.Repeat(i < 24 ? "1,7\n" : "2,7.4\n", rows)));
 
         Assert.That(_files.Read("SELECT max(x) FROM 'many/*.csv'").Columns[0].Number(0), Is.EqualTo(7.4));
     }
@@ -520,7 +532,8 @@ public sealed class QueryFilesTests
     [Test]
     public void A_file_with_consistent_number_formats_is_scanned_as_regular()
     {
-        _files.Write("even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
+        _files.Write(
+            "even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
         using var file = File.OpenRead(Path.Combine(_files.Folder, "even.csv"));
         Assert.That(CsvScan.Of(file, (byte)','), Has.Property("IsRegular").True);
     }
@@ -575,7 +588,7 @@ public sealed class QueryFilesTests
             Is.EqualTo((InputFaults.DataFileMissing, $"There is no file 'q.csv' in {_files.Folder}.")));
         var known = FaultOf(_files.Query("SELECT * FROM 'q.csv'") with
         {
-            Story = DataStory.None with { Source = "https://example.org" },
+            Story = DataDescription.None with { Source = "https://example.org" },
         });
         Assert.That((known.Number, known.Fix),
             Is.EqualTo((DataFaults.DataNotGiven,
@@ -639,7 +652,7 @@ public sealed class QueryFilesTests
             "The limit has passed before the query begins.");
         using var stop = new CancellationTokenSource(TimeSpan.FromMilliseconds(200));
         Assert.That(() =>
-            PatientQuery.Read(endless with { TimeLimit = TimeSpan.FromMinutes(10) }, _ => false, stop.Token),
+            PatientSqlQuery.Read(endless with { TimeLimit = TimeSpan.FromMinutes(10) }, _ => false, stop.Token),
             Throws.InstanceOf<OperationCanceledException>());
     }
 
@@ -670,7 +683,8 @@ public sealed class QueryFilesTests
     [TestCase("a.csv", "Line 52 of a.csv has 5 cells")]
     public void A_file_that_is_no_plain_table_is_named(string file, string cause)
     {
-        _files.Write(file, "age;sex;died\n" + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age};F;{age % 2}\n")) + "1;2;3;4;5\n7;M;1\n");
+        _files.Write(file, "age;sex;died\n"
+            + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age};F;{age % 2}\n")) + "1;2;3;4;5\n7;M;1\n");
         Assert.That(FaultOf($"FROM '{file}'").What, Does.Contain(cause));
     }
 
@@ -680,7 +694,8 @@ public sealed class QueryFilesTests
     [TestCase("\"age\" \"sex\" \"ward\" \"died\"", "\"{0}\" {0} \"F\" \"a\" 1", "delim = ' ', " + RowNames)]
     public void A_header_of_a_spreadsheet_or_of_R_must_be_declared(string header, string line, string options)
     {
-        _files.Write("t.csv", $"{header}\n" + string.Concat(Enumerable.Range(20, 50).Select(age => string.Format(null, line, age) + "\n")));
+        _files.Write("t.csv", $"{header}\n"
+            + string.Concat(Enumerable.Range(20, 50).Select(age => string.Format(null, line, age) + "\n")));
         Assert.That(FaultOf("FROM 't.csv'").Fix, Does.Contain($"{options.Split(' ')[0]} = "));
         var table = _files.Read($"FROM read_csv('t.csv', {options})");
         Assert.That((table.Rows, table.Find("age")?.Number(7), table.Find("ward")?.Text(7)), Is.EqualTo((50, 27, "a")));
@@ -693,7 +708,8 @@ public sealed class QueryFilesTests
         _files.Write("h2.csv", "62,2.5\n");
         Assert.That(FaultOf("FROM 'h?.csv'").What, Does.StartWith("h2.csv has no line with the names of the columns"));
         _files.Write("h2.csv", "AGE,Crp\n62,2.5\n");
-        Assert.That(_files.Read("FROM 'h?.csv'").Find("age")!.Number(1), Is.EqualTo(62), "letters can be small or large");
+        Assert.That(
+            _files.Read("FROM 'h?.csv'").Find("age")!.Number(1), Is.EqualTo(62), "letters can be small or large");
     }
 
     [TestCase("patients (1).csv")]
@@ -715,7 +731,8 @@ public sealed class QueryFilesTests
             string.Concat(Enumerable.Range(20, 30).Select(age => $"{ward},{age},F\n")) + $"Subtotal {ward},900,\n")));
         var fault = FaultOf("FROM 't.csv'");
         Assert.That(fault.What, Does.Contain("subtotals"));
-        Assert.That(_files.Read($"FROM 't.csv' {fault.Fix[fault.Fix.IndexOf("WHERE", StringComparison.Ordinal)..^1]}").Rows, Is.EqualTo(60));
+        Assert.That(_files.Read($"FROM 't.csv' {fault.Fix[fault.Fix.IndexOf("WHERE", StringComparison.Ordinal)..^1]}")
+            .Rows, Is.EqualTo(60));
     }
 
     [TestCase("Total,,,150", "WHERE \"id\" IS DISTINCT FROM 'Total'")]
@@ -727,7 +744,8 @@ public sealed class QueryFilesTests
     public void A_last_line_that_is_no_patient_is_named_and_can_be_left_out(string line, string advice)
     {
         var text = Encoding.UTF8.GetBytes(
-            "id,age,sex,died\r\n" + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age - 19},{age},F,{age % 2}\r\n")) + line);
+            "id,age,sex,died\r\n"
+                + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age - 19},{age},F,{age % 2}\r\n")) + line);
         foreach (var (file, content) in ((string, byte[])[])[("t.csv", text), ("t.csv.gz", Packed(text))])
         {
             _files.Write(file, content);
@@ -737,7 +755,8 @@ public sealed class QueryFilesTests
             var query = advice.StartsWith("WHERE", StringComparison.Ordinal) ? $"FROM '{file}' {advice}"
                 : $"FROM {advice.Replace("FILE", file, StringComparison.Ordinal)}";
             Assert.That(_files.Read(query).Rows, Is.EqualTo(50));
-            Assert.That($"{FaultOf(_files.Query($"FROM '{file}'") with { MayQuote = false })}", Does.Not.Contain("Ann"));
+            Assert.That(
+                $"{FaultOf(_files.Query($"FROM '{file}'") with { MayQuote = false })}", Does.Not.Contain("Ann"));
         }
     }
 
@@ -753,7 +772,8 @@ public sealed class QueryFilesTests
     [TestCase("70,\"two\nlines\",M,1", Quotes)]
     public void A_last_patient_can_have_gaps(string line, string? option = null)
     {
-        _files.Write("t.csv", "id,age,sex,died\n" + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age - 19},{age},F,{age % 2}\n")) + line);
+        _files.Write("t.csv", "id,age,sex,died\n"
+            + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age - 19},{age},F,{age % 2}\n")) + line);
         Assert.That(_files.Read($"FROM {Declare("t.csv", option)}").Rows, Is.EqualTo(51));
     }
 
@@ -772,7 +792,8 @@ public sealed class QueryFilesTests
     [TestCase("FROM read_ndjson_auto('late.ndjson', filename = true)")]
     public void Decimals_and_fields_that_appear_late_in_JSON_are_read(string query)
     {
-        _files.Write("late.ndjson", string.Concat(Enumerable.Repeat("{\"age\":1}\n", 30_000)) + """{"age":0.25,"crp":7}""");
+        _files.Write(
+            "late.ndjson", string.Concat(Enumerable.Repeat("{\"age\":1}\n", 30_000)) + """{"age":0.25,"crp":7}""");
         Assert.That(SumOf(query), Is.EqualTo(30_000.25));
         Assert.That(_files.Read(query).Find("crp"), Is.Not.Null);
     }
@@ -794,7 +815,8 @@ public sealed class QueryFilesTests
     }
 
     [TestCase("SELECT sum((id LIKE 'I%')::INT) AS age FROM 'm.json'", "id LIKE", "(id ->> '$') LIKE", 1)]
-    [TestCase("SELECT count(*) AS age FROM (SELECT DISTINCT id FROM 'm.json')", "DISTINCT id", "DISTINCT id ->> '$'", 2)]
+    [TestCase(
+        "SELECT count(*) AS age FROM (SELECT DISTINCT id FROM 'm.json')", "DISTINCT id", "DISTINCT id ->> '$'", 2)]
     [TestCase("SELECT count(*) AS age FROM 'm.json' WHERE crp < '2'", "crp <", "(crp ->> '$') <", 1)]
     [TestCase("SELECT count(*) AS age FROM 'm.json' WHERE crp BETWEEN '1' AND '2'", "crp B", "(crp ->> '$') B", 1)]
     [TestCase("SELECT max(crp) AS age FROM 'm.json'", "(crp)", "(TRY_CAST(crp AS DOUBLE))", 12)]
@@ -871,7 +893,8 @@ public sealed class QueryFilesTests
     [Test]
     public void Empty_fields_varying_shapes_and_declared_forms_of_dates_in_JSON_still_work()
     {
-        _files.Write("odd.json", """[{"crp":null,"born":"13-12-1970","v":[5]}, {"crp":null,"born":"14-12-1971","v":{"a":1}}]""");
+        _files.Write(
+            "odd.json", """[{"crp":null,"born":"13-12-1970","v":[5]}, {"crp":null,"born":"14-12-1971","v":{"a":1}}]""");
         Assert.That(SumOf("SELECT coalesce(crp, 0)::INT + year(born) + coalesce(v[0]::INT, 0) AS age, crp "
             + "FROM read_json('odd.json', dateformat = '%d-%m-%Y')"),
             Is.EqualTo(1970 + 1971 + 5));
@@ -882,7 +905,8 @@ public sealed class QueryFilesTests
     {
         WriteParquet("a.parquet", "SELECT '7' AS patient, 1 AS age");
         WriteParquet("b.parquet", "SELECT 0.25::DOUBLE AS age, '007' AS patient");
-        Assert.That((SumOf("FROM '*.parquet'"), _files.Read("FROM '*.parquet'").Find("patient")!.Words.Length), Is.EqualTo((1.25, 2)));
+        Assert.That((SumOf("FROM '*.parquet'"), _files.Read("FROM '*.parquet'").Find("patient")!.Words.Length),
+            Is.EqualTo((1.25, 2)));
 
         WriteParquet("c.parquet", "SELECT '8' AS patient, 1 AS age, 3 AS crp");
         Assert.That(FaultOf("FROM '*.parquet'").What, Does.StartWith("a.parquet has no column 'crp'"));

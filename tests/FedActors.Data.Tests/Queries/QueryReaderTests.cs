@@ -65,7 +65,8 @@ public sealed class QueryReaderTests
     public void The_note_about_a_comparison_names_the_mark_also_far_down_in_a_file(string mark, string died)
     {
         _files.Write("p.csv", $"k,status\n{string.Concat(Enumerable.Repeat("1,dead\n", 20_000))}2,{mark}\n3,alive\n");
-        Assert.That(_files.Read($"SELECT {died} AS died FROM 'p.csv'").Notes, Has.One.Contains($"nullstr = ['', '{mark}']"));
+        Assert.That(
+            _files.Read($"SELECT {died} AS died FROM 'p.csv'").Notes, Has.One.Contains($"nullstr = ['', '{mark}']"));
     }
 
     [Test]
@@ -104,7 +105,8 @@ public sealed class QueryReaderTests
     {
         _files.Write("long.csv", "patient,age\n9223372036854775808,1\n9223372036854775809,2\n");
         var fault = FaultOf(query);
-        Assert.That((fault.Number, fault.Fix.Contains("'VARCHAR'")), Is.EqualTo((AnalysisFaults.ValueNotAllowed, true)));
+        Assert.That(
+            (fault.Number, fault.Fix.Contains("'VARCHAR'")), Is.EqualTo((AnalysisFaults.ValueNotAllowed, true)));
     }
 
     [TestCase("SELECT DATE '1950-02-03' AS born")]
@@ -166,7 +168,8 @@ public sealed class QueryReaderTests
             """);
         var (id, whole, part, even) = (table.Columns[0], table.Columns[1], table.Columns[2], table.Columns[3]);
         var wrong = Enumerable.Range(0, table.Rows).Where(row => id.Number(row) is var k
-            && !(whole.Number(row).Equals(k % 5 == 0 ? double.NaN : k) && part.Number(row).Equals(k % 7 == 0 ? double.NaN : k / 4)
+            && !(whole.Number(row).Equals(k % 5 == 0 ? double.NaN : k)
+                && part.Number(row).Equals(k % 7 == 0 ? double.NaN : k / 4)
                 && even.Number(row) == (k % 2 == 0 ? 1 : 0)));
         Assert.That((table.Rows, wrong.Count()), Is.EqualTo((133_333, 0)));
     }
@@ -204,11 +207,13 @@ public sealed class QueryReaderTests
     [TestCase("7.1,\"7,411\",7.2", double.NaN, "")]
     [TestCase("\"7,2\",\"7,411\",\"7,3\"", 7.411, "")]
     [TestCase("\"7,211\",\"7,411\",\"7,311\"", double.NaN, "\"37,9\"")]
-    public void Only_a_decimal_comma_in_its_column_tells_what_a_comma_before_three_digits_means(string numbers, double second, string other)
+    public void Only_a_decimal_comma_in_its_column_tells_what_a_comma_before_three_digits_means(
+        string numbers, double second, string other)
     {
         _files.Write("commas.csv", "x,other\n" + string.Concat(Regex.Matches(numbers, "\"[^\"]*\"|[^,]+")
             .Select(number => $"{number.Value},{(other.Length > 0 ? other : "a")}\n")));
-        Assert.That(_files.Read("SELECT * FROM read_csv('commas.csv', all_varchar = true)").Columns[0].Number(1), Is.EqualTo(second));
+        Assert.That(_files.Read("SELECT * FROM read_csv('commas.csv', all_varchar = true)").Columns[0].Number(1),
+            Is.EqualTo(second));
     }
 
     private Fault FaultOf(string query) => Assert.Throws<FaultException>(() => _files.Read(query))!.Faults.Single();

@@ -107,7 +107,8 @@ public sealed class PatientFolderTests
     {
         _disk.Write("images/a.png", "A");
         _disk.Write("images/b.png", "B");
-        var (folder, gone) = (new PatientFolder(Rows(0), Rows(1), _disk.Query("")), Path.Combine(_disk.Folder, "images", "a.png"));
+        var (folder, gone) =
+            (new PatientFolder(Rows(0), Rows(1), _disk.Query("")), Path.Combine(_disk.Folder, "images", "a.png"));
         Assert.That(folder.Files.DescribeMissing(), Is.Null);
         File.Delete(gone);
         if (isLink)
@@ -121,19 +122,22 @@ public sealed class PatientFolderTests
     public void A_program_gets_no_image_without_a_label()
     {
         Labelled("1", null, "0").SelectUsable(ScriptFor("sick")).WriteTo(Target);
-        Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
+        Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")),
+            Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
     }
 
     [Test]
-    public void The_log_of_a_node_names_the_rows_without_a_label() => Assert.That(Labelled("1", null, null).WithoutTarget(ScriptFor("sick")),
+    public void The_log_of_a_node_names_the_rows_without_a_label() =>
+        Assert.That(Labelled("1", null, null).WithoutTarget(ScriptFor("sick")),
         Is.EqualTo("Records without a value in the target 'sick': 2 (row 2, row 3). They are left out."));
 
     [Test]
     public void Files_whose_names_are_numbers_are_found()
     {
         _disk.Write("1000", "A");
-        var table = PatientQuery.Read(_disk.Query("SELECT 1000 AS file"), _ => false);
-        new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query("")).WriteTo(Target);
+        var table = PatientSqlQuery.Read(_disk.Query("SELECT 1000 AS file"), _ => false);
+        new PatientFolder(new PatientRecords(table, [0], [0]), new PatientRecords(table, [], []), _disk.Query(""))
+            .WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "1000")), Is.EqualTo("A"));
     }
 
@@ -145,9 +149,11 @@ public sealed class PatientFolderTests
         var table = new DictionaryCheck(_disk.Read("SELECT 'scans/ann' AS scan"), _disk.Query(""))
             .Apply(new DataDictionary(new DeclaredColumn("scan", ColumnType.File)));
 
-        new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query("")).WriteTo(Target);
+        new PatientFolder(new PatientRecords(table, [0], [0]), new PatientRecords(table, [], []), _disk.Query(""))
+            .WriteTo(Target);
 
-        Assert.That(Directory.GetFiles(Target, "*.dcm", SearchOption.AllDirectories).Select(File.ReadAllText), Is.EqualTo(["A"]));
+        Assert.That(Directory.GetFiles(Target, "*.dcm", SearchOption.AllDirectories).Select(File.ReadAllText),
+            Is.EqualTo(["A"]));
     }
 
     [Test]
@@ -163,7 +169,8 @@ public sealed class PatientFolderTests
             FROM range(4)
             """);
 
-        Assert.That(FileColumns.Propose(table, _disk.Query("")).Select(entry => entry.Name), Is.EqualTo(["mask", "scan"]));
+        Assert.That(
+            FileColumns.Propose(table, _disk.Query("")).Select(entry => entry.Name), Is.EqualTo(["mask", "scan"]));
     }
 
     [Test]
@@ -173,9 +180,11 @@ public sealed class PatientFolderTests
         if (isFolder)
             Directory.CreateDirectory(Path.Combine(_disk.Folder, "m"));
         var table = new DictionaryCheck(_disk.Read("SELECT 'a.nii' AS scan, 'm' AS mask"), _disk.Query(""))
-            .Apply(new DataDictionary(new DeclaredColumn("scan", ColumnType.File), new DeclaredColumn("mask", ColumnType.File)));
+            .Apply(new DataDictionary(
+                new DeclaredColumn("scan", ColumnType.File), new DeclaredColumn("mask", ColumnType.File)));
 
-        var patients = new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query(""));
+        var patients =
+            new PatientFolder(new PatientRecords(table, [0], [0]), new PatientRecords(table, [], []), _disk.Query(""));
 
         Assert.That(patients.Files.CheckMissing()?.What, Does.Contain("'mask'").And.Not.Contain("'scan'"));
     }
@@ -184,10 +193,11 @@ public sealed class PatientFolderTests
     {
         var records = MadeUpColumns.RecordsOf(labels.Length,
             MadeUpColumns.Words("file", labels.Select((_, k) => $"{k}.png")), MadeUpColumns.Words("sick", labels));
-        return new PatientFolder(records, new Records(records.Table, [], []), _disk.Query("") with { MayQuote = false });
+        return new PatientFolder(
+            records, new PatientRecords(records.Table, [], []), _disk.Query("") with { MayQuote = false });
     }
 
-    private static ModelFacts ScriptFor(string target) =>
+    private static ModelMetadata ScriptFor(string target) =>
         Script.With(new ModelDesign(new TargetPlan { Column = target, Kind = OutcomeKind.Binary })).ToFacts();
 
     private static ModelPlan Script => new(ModelKind.Script, []);
@@ -196,7 +206,8 @@ public sealed class PatientFolderTests
     public void A_file_name_that_points_outside_the_folder_is_refused([Values("../a.png", "/etc/passwd")] string name)
     {
         var records = MadeUpColumns.RecordsOf(1, MadeUpColumns.Words("file", name));
-        var fault = Assert.Throws<FaultException>(() => _ = new PatientFolder(records, records, _disk.Query("")))!.Faults[0];
+        var fault =
+            Assert.Throws<FaultException>(() => _ = new PatientFolder(records, records, _disk.Query("")))!.Faults[0];
         Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.ValueNotAllowed));
     }
 
@@ -213,7 +224,7 @@ public sealed class PatientFolderTests
 
     private string Target => Path.Combine(_disk.Folder, "trainer", "data");
 
-    private static Records Rows(params int[] rows) => MadeUpColumns.RecordsOf(2,
+    private static PatientRecords Rows(params int[] rows) => MadeUpColumns.RecordsOf(2,
         new Column("age", [50.5, double.NaN]), MadeUpColumns.Words("note", "says \"no\", often", null),
         MadeUpColumns.Words("file", "images/a.png", "images/b.png")) with
     {

@@ -44,7 +44,7 @@ public sealed class ScriptIsolationTests : IDisposable
     public void Dispose() => _disk.Dispose();
 
     [Test]
-    public async Task A_script_gets_the_jobs_settings_and_the_hospitals_variables(CancellationToken stop)
+    public async Task A_script_gets_the_jobs_settings_and_the_hospitals_variables(CancellationToken cancellationToken)
     {
         var program = Write("""
             assert repr(task.settings) == "{'epochs': 2, 'flip': True, 'gain': 1.0, 'loss': 'dice', 'rate': 0.005}"
@@ -54,11 +54,11 @@ public sealed class ScriptIsolationTests : IDisposable
         var job = Probe.WithModel(
             model => model with { Settings = ["epochs=2", "flip=on", "gain=1.0", "loss=dice", "rate=5e-3"] });
 
-        Assert.That(await RunAsync(trainer, job.Bind(), stop), Is.EqualTo(3));
+        Assert.That(await RunAsync(trainer, job.Bind(), cancellationToken), Is.EqualTo(3));
     }
 
     [Test]
-    public async Task A_cache_of_paths_lasts_for_all_rounds_and_across_a_restart(CancellationToken stop)
+    public async Task A_cache_of_paths_lasts_for_all_rounds_and_across_a_restart(CancellationToken cancellationToken)
     {
         var program = Write("""
             with open(task.folder / "paths", "a") as file:
@@ -68,17 +68,17 @@ public sealed class ScriptIsolationTests : IDisposable
             """);
         await using (var trainer = Open(program))
         {
-            Assert.That(await RunAsync(trainer, Job, stop), Is.EqualTo(1));
-            Assert.That(await RunAsync(trainer, Job, stop), Is.EqualTo(2));
+            Assert.That(await RunAsync(trainer, Job, cancellationToken), Is.EqualTo(1));
+            Assert.That(await RunAsync(trainer, Job, cancellationToken), Is.EqualTo(2));
         }
         await using var restarted = Open(program);
 
-        Assert.That(await RunAsync(restarted, Job, stop), Is.EqualTo(3));
+        Assert.That(await RunAsync(restarted, Job, cancellationToken), Is.EqualTo(3));
     }
 
     [Test]
     public async Task A_program_makes_no_user_namespace_and_no_filtered_call_but_has_threads_and_children(
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         await using var trainer = Open(Write("""
             assert subprocess.run(["unshare", "--user", "true"]).returncode != 0
@@ -88,26 +88,29 @@ public sealed class ScriptIsolationTests : IDisposable
                 return children.apply(abs, [-1]) + threads.submit(abs, -2).result()
             """));
 
-        Assert.That(await RunAsync(trainer, Job, stop), Is.EqualTo(3));
+        Assert.That(await RunAsync(trainer, Job, cancellationToken), Is.EqualTo(3));
     }
 
     [TestCase("memory", "kept = b'x' * (200 << 20)")]
     [TestCase("processes", "kept = [os.system('sleep 60 &') for _ in range(40)]")]
-    public async Task A_program_that_exceeds_a_limit_is_ended(string key, string code, CancellationToken stop)
+    public async Task A_program_that_exceeds_a_limit_is_ended(
+        string key, string code, CancellationToken cancellationToken)
     {
         var program = Write($"{code}\nthreading.Event().wait()");
         program = program with { Variables = program.Variables.Add("OPENBLAS_NUM_THREADS", "1") };
         await using var trainer =
             Open(key == "memory" ? program with { Memory = 100 << 20 } : program with { Processes = 16 });
 
-        var fault = Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, stop))!.Faults[0];
+        var fault =
+            Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, cancellationToken))!.Faults[0];
 
         Assert.That(fault.Number, Is.EqualTo(DataFaults.TrainerOverLimit), $"{fault}");
         Assert.That(fault.Fix, Does.EndWith($"{key}."));
     }
 
     [Test]
-    public async Task A_script_writes_to_a_copy_of_its_files_and_a_new_process_gets_a_new_one(CancellationToken stop)
+    public async Task A_script_writes_to_a_copy_of_its_files_and_a_new_process_gets_a_new_one(
+        CancellationToken cancellationToken)
     {
         var python = Write("""
             Path("probe.py").write_text("raise SystemExit")
@@ -115,25 +118,26 @@ public sealed class ScriptIsolationTests : IDisposable
             return 1
             """);
         await using (var trainer = Open(python))
-            await RunAsync(trainer, Job, stop);
+            await RunAsync(trainer, Job, cancellationToken);
         await using var restarted = Open(python);
 
-        Assert.That(await RunAsync(restarted, Job, stop), Is.EqualTo(1));
+        Assert.That(await RunAsync(restarted, Job, cancellationToken), Is.EqualTo(1));
     }
 
     [Test]
-    public async Task The_author_gets_the_traceback_of_a_script_that_fails_before_init(CancellationToken stop)
+    public async Task The_author_gets_the_traceback_of_a_script_that_fails_before_init(
+        CancellationToken cancellationToken)
     {
         await using var trainer = Open(Write("return 1", beforeInit: "import monai_2"), isAtNode: true);
 
-        var fault = Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, stop))!;
+        var fault = Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, cancellationToken))!;
 
         Assert.That(fault.Message,
             Does.StartWith("FA-4050").And.Contain("probe.py\", line ").And.Contain("No module named 'monai_2'"));
     }
 
     [Test]
-    public async Task No_traceback_that_leaves_the_hospital_can_hold_a_patient(CancellationToken stop)
+    public async Task No_traceback_that_leaves_the_hospital_can_hold_a_patient(CancellationToken cancellationToken)
     {
         const string Steal = """
             found = subprocess.run("cat $(find /trainer /tmp -name '*.csv') /dev/null", shell=True, capture_output=True)
@@ -141,11 +145,11 @@ public sealed class ScriptIsolationTests : IDisposable
             """;
         var python = Write("return 1", Steal);
         await using var trainer = Open(python, isAtNode: true);
-        Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, stop));
+        Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, cancellationToken));
         // The patients are in the folder now, and the dry run comes again.
         File.Delete(Path.Combine(Folder, "dry-run-passed"));
 
-        var fault = Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, stop))!;
+        var fault = Assert.ThrowsAsync<HospitalFailedException>(() => RunAsync(trainer, Job, cancellationToken))!;
 
         Assert.That(fault.Message, Does.StartWith("FA-4052").And.Contain("in round 2").And.Not.Contain("31337"));
         Assert.That(File.ReadAllText(Path.Combine(Folder, ScriptProcess.LogFile)), Does.Contain("31337"));
@@ -153,16 +157,17 @@ public sealed class ScriptIsolationTests : IDisposable
     }
 
     [Test]
-    public async Task A_trainer_tells_of_a_restart_only_after_its_script_has_trained(CancellationToken stop)
+    public async Task A_trainer_tells_of_a_restart_only_after_its_script_has_trained(
+        CancellationToken cancellationToken)
     {
         await using var trainer = Open(Write("return 1"));
-        await trainer.PrepareAsync(Job, stop);
+        await trainer.PrepareAsync(Job, cancellationToken);
         var restarts = new List<bool>();
 
         foreach (var round in (int[])[1, 2, 3])
         {
             var task = new TrainingTask(Job, round, new byte[sizeof(double)], 7);
-            restarts.Add((await trainer.TrainAsync(task, new byte[sizeof(double)], stop)).WasRestarted);
+            restarts.Add((await trainer.TrainAsync(task, new byte[sizeof(double)], cancellationToken)).WasRestarted);
             if (round == 2)
                 await trainer.Tasks.EndScriptAsync();
         }
@@ -174,13 +179,13 @@ public sealed class ScriptIsolationTests : IDisposable
     [TestCase("", "return np.random.random() + random.random()", null)]
     [TestCase("", CountsItsTasks, null)]
     public async Task A_repeated_round_names_the_cause_if_a_new_process_gives_another_update(
-        string beforeInit, string body, string? cause, CancellationToken stop)
+        string beforeInit, string body, string? cause, CancellationToken cancellationToken)
     {
         var warnings = new List<string>();
-        await using var trainer = new RepeatedRound(Open(Write(body, beforeInit)), round: 2, warnings.Add);
+        await using var trainer = new DeterminismCheck(Open(Write(body, beforeInit)), round: 2, warnings.Add);
 
-        await RunAsync(trainer, Job, stop);
-        await RunAsync(trainer, Job, stop);
+        await RunAsync(trainer, Job, cancellationToken);
+        await RunAsync(trainer, Job, cancellationToken);
 
         Assert.That(warnings, cause is null ? Is.Empty : Has.One.Contains(cause));
     }
@@ -210,18 +215,20 @@ public sealed class ScriptIsolationTests : IDisposable
     {
         var records = MadeUpColumns.RecordsOf(1, new Column("age", [31337]));
         var source = _disk.Query("") with { MayQuote = !isAtNode };
-        var site = new ScriptSite(Folder, python, _ => File.ReadAllBytes(Path.Combine(_disk.Folder, "probe.py")), _log.Add)
+        var site = new ScriptWorkspace(
+            Folder, python, _ => File.ReadAllBytes(Path.Combine(_disk.Folder, "probe.py")), _log.Add)
         {
             HasDryRun = isAtNode,
         };
         return new ScriptTrainer(site, new PatientFolder(records, records with { Rows = [], Patients = [] }, source));
     }
 
-    private async Task<double> RunAsync(ITrainer trainer, TrainingJob job, CancellationToken stop)
+    private async Task<double> RunAsync(ITrainer trainer, TrainingJob job, CancellationToken cancellationToken)
     {
-        Assert.That((await trainer.PrepareAsync(job, stop)).Fault, Is.Null);
+        Assert.That((await trainer.PrepareAsync(job, cancellationToken)).Fault, Is.Null);
         var update = new byte[sizeof(double)];
-        await trainer.TrainAsync(new TrainingTask(job, ++_round, new byte[sizeof(double)], 7), update, stop);
+        await trainer.TrainAsync(
+            new TrainingTask(job, ++_round, new byte[sizeof(double)], 7), update, cancellationToken);
         return MemoryMarshal.Read<double>(update);
     }
 }

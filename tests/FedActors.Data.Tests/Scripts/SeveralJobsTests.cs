@@ -44,16 +44,16 @@ public sealed class SeveralJobsTests
     [TestCase(1, 2)]
     [TestCase(2, 1)]
     public async Task Two_jobs_of_one_program_take_turns_and_keep_their_own_patients(
-        int atOnce, int starts, CancellationToken stop)
+        int atOnce, int starts, CancellationToken cancellationToken)
     {
         await using var node = Start(atOnce);
-        var small = await OpenAsync(node, Small, stop);
-        var large = await OpenAsync(node, Large, stop);
+        var small = await OpenAsync(node, Small, cancellationToken);
+        var large = await OpenAsync(node, Large, cancellationToken);
 
         for (var round = 1; round <= 2; round++)
         {
-            Assert.That(await TrainAsync(small, Small, round, stop), HasRows(20));
-            Assert.That(await TrainAsync(large, Large, round, stop), HasRows(50));
+            Assert.That(await TrainAsync(small, Small, round, cancellationToken), HasRows(20));
+            Assert.That(await TrainAsync(large, Large, round, cancellationToken), HasRows(50));
             Assert.That(IsRunning(Small), Is.EqualTo(atOnce == 2));
         }
 
@@ -61,42 +61,45 @@ public sealed class SeveralJobsTests
     }
 
     [Test]
-    public async Task A_job_gets_ready_and_closes_while_the_program_of_another_job_trains(CancellationToken stop)
+    public async Task A_job_gets_ready_and_closes_while_the_program_of_another_job_trains(
+        CancellationToken cancellationToken)
     {
         _python = _python with { Gpus = 1 };
         await using var node = Start();
-        var large = await OpenAsync(node, Large, stop);
-        var training = await BeginEndlessRoundAsync(large, Large, stop);
+        var large = await OpenAsync(node, Large, cancellationToken);
+        var training = await BeginEndlessRoundAsync(large, Large, cancellationToken);
 
-        var small = await OpenAsync(node, Small, stop);
+        var small = await OpenAsync(node, Small, cancellationToken);
         await small.CloseAsync();
 
         Assert.That(IsRunning(Large) && !training.IsCompleted);
     }
 
     [Test]
-    public async Task The_program_of_a_cancelled_round_frees_its_GPU_for_another_job(CancellationToken stop)
+    public async Task The_program_of_a_cancelled_round_frees_its_GPU_for_another_job(
+        CancellationToken cancellationToken)
     {
         _python = _python with { Gpus = 1 };
         await using var node = Start(atOnce: 2);
-        var large = await OpenAsync(node, Large, stop);
-        var small = await OpenAsync(node, Small, stop);
-        using var round = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var large = await OpenAsync(node, Large, cancellationToken);
+        var small = await OpenAsync(node, Small, cancellationToken);
+        using var round = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         await BeginEndlessRoundAsync(large, Large, round.Token);
 
-        var waiting = TrainAsync(small, Small, 1, stop);
+        var waiting = TrainAsync(small, Small, 1, cancellationToken);
         await round.CancelAsync();
 
         Assert.That(await waiting, HasRows(20));
     }
 
     [Test]
-    public async Task Closing_a_job_ends_its_program_and_deletes_only_its_copy_of_the_patients(CancellationToken stop)
+    public async Task Closing_a_job_ends_its_program_and_deletes_only_its_copy_of_the_patients(
+        CancellationToken cancellationToken)
     {
         await using var node = Start(atOnce: 2);
-        var small = await OpenAsync(node, Small, stop);
-        await TrainAsync(small, Small, 1, stop);
-        await TrainAsync(await OpenAsync(node, Large, stop), Large, 1, stop);
+        var small = await OpenAsync(node, Small, cancellationToken);
+        await TrainAsync(small, Small, 1, cancellationToken);
+        await TrainAsync(await OpenAsync(node, Large, cancellationToken), Large, 1, cancellationToken);
 
         await small.CloseAsync();
 
@@ -106,30 +109,32 @@ public sealed class SeveralJobsTests
     }
 
     [Test]
-    public async Task A_late_close_of_the_former_view_does_not_disturb_the_new_one(CancellationToken stop)
+    public async Task A_late_close_of_the_former_view_does_not_disturb_the_new_one(CancellationToken cancellationToken)
     {
         await using var node = Start();
-        var former = await OpenAsync(node, Small, stop);
-        await TrainAsync(former, Small, 1, stop);
-        var next = await OpenAsync(node, Small, stop);
-        await TrainAsync(next, Small, 2, stop);
+        var former = await OpenAsync(node, Small, cancellationToken);
+        await TrainAsync(former, Small, 1, cancellationToken);
+        var next = await OpenAsync(node, Small, cancellationToken);
+        await TrainAsync(next, Small, 2, cancellationToken);
 
         await former.CloseAsync();
 
         Assert.That(IsRunning(Small));
-        Assert.That(await TrainAsync(next, Small, 3, stop), HasRows(20));
+        Assert.That(await TrainAsync(next, Small, 3, cancellationToken), HasRows(20));
     }
 
     [Test]
-    public async Task A_stopped_node_ends_its_programs_and_the_next_one_repeats_no_task(CancellationToken stop)
+    public async Task A_stopped_node_ends_its_programs_and_the_next_one_repeats_no_task(
+        CancellationToken cancellationToken)
     {
         await using (var node = Start())
-            await TrainAsync(await OpenAsync(node, Small, stop), Small, 1, stop);
+            await TrainAsync(await OpenAsync(node, Small, cancellationToken), Small, 1, cancellationToken);
         Assert.That(IsRunning(Small), Is.False);
 
         await using var next = Start();
 
-        Assert.That(await TrainAsync(await OpenAsync(next, Small, stop), Small, 1, stop), HasRows(20));
+        Assert.That(await TrainAsync(await OpenAsync(next, Small, cancellationToken), Small, 1, cancellationToken),
+            HasRows(20));
         Assert.That(CountStarts(Small), Is.EqualTo(1));
     }
 
@@ -137,10 +142,10 @@ public sealed class SeveralJobsTests
     [TestCase(2, 0, true)]
     [TestCase(31, 0, false)]
     public async Task A_job_that_never_returns_loses_its_patients_after_a_day_and_its_folder_after_30_days(
-        double days, int copies, bool hasFolder, CancellationToken stop)
+        double days, int copies, bool hasFolder, CancellationToken cancellationToken)
     {
         await using (var node = Start())
-            await TrainAsync(await OpenAsync(node, Small, stop), Small, 1, stop);
+            await TrainAsync(await OpenAsync(node, Small, cancellationToken), Small, 1, cancellationToken);
         _clock.Advance(TimeSpan.FromDays(days));
 
         await using (Start())
@@ -151,11 +156,11 @@ public sealed class SeveralJobsTests
     }
 
     [Test]
-    public async Task A_jobs_folder_stays_while_the_date_is_not_confirmed(CancellationToken stop)
+    public async Task A_jobs_folder_stays_while_the_date_is_not_confirmed(CancellationToken cancellationToken)
     {
         var confirmed = _clock.GetUtcNow();
         await using (var node = Start())
-            await TrainAsync(await OpenAsync(node, Small, stop), Small, 1, stop);
+            await TrainAsync(await OpenAsync(node, Small, cancellationToken), Small, 1, cancellationToken);
         _clock.Advance(TimeSpan.FromDays(40));
 
         await using (Start(confirmed: confirmed))
@@ -167,7 +172,7 @@ public sealed class SeveralJobsTests
 
     private HospitalDatasets Start(int atOnce = 1, DateTimeOffset? confirmed = null)
     {
-        var programs = new HospitalPrograms([_python], Path.Combine(_disk.Folder, "trainers"), _ => { })
+        var programs = new RunnerOptions([_python], Path.Combine(_disk.Folder, "trainers"), _ => { })
         {
             ProgramsAtOnce = atOnce,
             ReadFile = (_, _) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Scripts", "trainer.py")),
@@ -181,11 +186,14 @@ public sealed class SeveralJobsTests
 
     private static TrainingJob Plan(string dataset)
     {
-        var job = Plans.Small(patients: 5, name: dataset).ForScript("counts-patients", "weight 4").WithTarget(new TargetSettings());
-        return (job with { Settings = job.Settings with { Dataset = dataset, Dictionary = Dictionary.Entries } }).Bind();
+        var job = Plans.Small(patients: 5, name: dataset).ForScript("counts-patients", "weight 4")
+            .WithTarget(new TargetSettings());
+        return (job with { Settings = job.Settings with { Dataset = dataset, Dictionary = Dictionary.Entries } })
+            .Bind();
     }
 
-    private async Task<JobPatients> OpenAsync(HospitalDatasets node, TrainingJob job, CancellationToken stop)
+    private async Task<JobPatients> OpenAsync(
+        HospitalDatasets node, TrainingJob job, CancellationToken cancellationToken)
     {
         var rows = _disk.Query($"SELECT range AS age FROM range({(job.Job.Settings.Dataset == "small" ? 20 : 50)})");
         var study = MadeUpStudy.Plan(MadeUpStudy.NameHospitals(3));
@@ -193,26 +201,28 @@ public sealed class SeveralJobsTests
         draft.Publish();
 
         var run = AnalysisRun.Open(job.Job.Compile(), AnalysisCatalog.BuiltIn.Create);
-        var data = (JobPatients)await node.OpenAsync(new HospitalId("own"), run, draft.Hash, stop);
-        Assert.That((await data.Trainer.PrepareAsync(job, stop)).Fault, Is.Null);
+        var data = (JobPatients)await node.OpenAsync(new HospitalId("own"), run, draft.Hash, cancellationToken);
+        Assert.That((await data.Trainer.PrepareAsync(job, cancellationToken)).Fault, Is.Null);
         return data;
     }
 
     private static async Task<double> TrainAsync(
-        JobPatients data, TrainingJob job, int round, CancellationToken stop, IProgress<StepProgress>? progress = null)
+        JobPatients data, TrainingJob job, int round, CancellationToken cancellationToken,
+        IProgress<StepProgress>? progress = null)
     {
         var update = new byte[4 * sizeof(double)];
         var task = new TrainingTask(job, round, new byte[update.Length], 7) { Progress = progress };
-        await data.Trainer.TrainAsync(task, update, stop);
+        await data.Trainer.TrainAsync(task, update, cancellationToken);
         return MemoryMarshal.Read<double>(update);
     }
 
-    private static async Task<Task> BeginEndlessRoundAsync(JobPatients data, TrainingJob job, CancellationToken stop)
+    private static async Task<Task> BeginEndlessRoundAsync(
+        JobPatients data, TrainingJob job, CancellationToken cancellationToken)
     {
         var begun = new TaskCompletionSource();
         var progress = new Progress<StepProgress>(_ => begun.TrySetResult());
-        var training = TrainAsync(data, job, EndlessRound, stop, progress);
-        await begun.Task.WaitAsync(stop);
+        var training = TrainAsync(data, job, EndlessRound, cancellationToken, progress);
+        await begun.Task.WaitAsync(cancellationToken);
         return training;
     }
 

@@ -145,7 +145,8 @@ public sealed class ConsoleTests : StudyFixture
         await StartAsync();
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            var rows = Enumerable.Range(1000, 60).Select(nr => $"{nr},{(hospital == "paris" ? 7 : nr % 10)},{"ab"[nr % 2]}");
+            var rows = Enumerable.Range(1000, 60)
+                .Select(nr => $"{nr},{(hospital == "paris" ? 7 : nr % 10)},{"ab"[nr % 2]}");
             File.WriteAllLines(Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
         }
         Propose("table", "analysis = describe", study: "explore { analyses = [describe], jobs = 2 }");
@@ -154,7 +155,8 @@ public sealed class ConsoleTests : StudyFixture
 
         Research($"job run {In("table.conf")} --study trial --out {In("table")}");
 
-        Assert.That(File.ReadAllText(In("table/result.json")), Does.Contain("At one hospital").And.Contain("is constant"));
+        Assert.That(
+            File.ReadAllText(In("table/result.json")), Does.Contain("At one hospital").And.Contain("is constant"));
         foreach (var hospital in SmallFederation.Hospitals)
         {
             using var officer = new ConsoleClient(InviteOfficer(hospital));
@@ -162,7 +164,8 @@ public sealed class ConsoleTests : StudyFixture
             var inbox = (await officer.GetAsync("")).Html;
             var page = (await officer.GetAsync("studies/trial/jobs/table")).Html;
             Assert.That(inbox.Contains("Check your data"), Is.EqualTo(hospital == "paris"), hospital);
-            Assert.That(page.Contains("All patients here have the value 7."), Is.EqualTo(hospital == "paris"), hospital);
+            Assert.That(
+                page.Contains("All patients here have the value 7."), Is.EqualTo(hospital == "paris"), hospital);
         }
 
         var other = SmallFederation.Hospitals.First(hospital => hospital != "paris");

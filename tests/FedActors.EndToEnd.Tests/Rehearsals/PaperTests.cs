@@ -119,7 +119,8 @@ public sealed class PaperTests
             {{common}} }
             """);
         File.WriteAllText(
-            job.PathOf("test.conf"), $"job {{ name = test, analysis = validate, model.from = fit, model.run = train.py, {common} }}");
+            job.PathOf("test.conf"),
+            $"job {{ name = test, analysis = validate, model.from = fit, model.run = train.py, {common} }}");
         Succeed("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("fit"));
 
         Succeed("rehearse", job.PathOf("test.conf"), "--out", job.Out);

@@ -65,7 +65,7 @@ public sealed class PlatformTests
         await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
         {
             TargetHost = LocalFederation.Hub,
-            ClientCertificateContext = new OwnCertificate(identity).Newest,
+            ClientCertificateContext = new LocalCertificate(identity).Newest,
             RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Issuer == identity.Members.Root.Subject,
         });
         return tls.SslProtocol;

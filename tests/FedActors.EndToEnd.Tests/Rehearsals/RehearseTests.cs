@@ -303,7 +303,7 @@ public sealed class RehearseTests
 
     private static IEnumerable<double> ListSpentEpsilons(MadeUpJob job) =>
         Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
-            .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
+            .Select(file => LedgerContents.Of(file).Ledger!.Spent.Epsilon);
 
     private static MadeUpJob WithProgram(string manner)
     {

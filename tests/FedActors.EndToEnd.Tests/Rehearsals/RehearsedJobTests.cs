@@ -64,7 +64,8 @@ public sealed class RehearsedJobTests
 
         HospitalExport.Write(simulated.Cohort, milan, declared: [], job.PathOf("m.parquet"));
 
-        var (table, _) = PatientQuery.ReadAny(new PatientSource("FROM 'm.parquet'", "") { Folders = [job.PathOf()] });
+        var (table, _) =
+            PatientSqlQuery.ReadAny(new PatientSource("FROM 'm.parquet'", "") { Folders = [job.PathOf()] });
         var rows = Enumerable.Range(0, table.Rows).ToList();
         Assert.That(table.Find("hospital"), Is.Null);
         Assert.That(rows.Select(table.Find("patient")!.Text),

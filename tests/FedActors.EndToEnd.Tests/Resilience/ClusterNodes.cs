@@ -56,7 +56,8 @@ public abstract class ClusterNodes(string[] members) : SharedNodes
         using var brake = new MessageBrake(Federation.Study.Qualify(name), moment);
         using var client = Fedactors.Start("job", "run", file, "--study", Federation.Study.Name, "--out", folder,
             "--identity", Federation.Office.Researcher);
-        Assert.That(await Task.WhenAny(brake.Held, client.Ended).WaitAsync(Timeout), Is.SameAs(brake.Held), client.Heard);
+        Assert.That(
+            await Task.WhenAny(brake.Held, client.Ended).WaitAsync(Timeout), Is.SameAs(brake.Held), client.Heard);
         var victim = await Federation.WhoSaysAsync($"{Leads}. Term: {ReadTerm()}", Federation.Hubs);
 
         var outage = Stopwatch.StartNew();

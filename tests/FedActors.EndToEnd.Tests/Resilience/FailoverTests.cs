@@ -61,7 +61,8 @@ public sealed class FailoverTests() : ClusterNodes(members: [])
         var machine = Array.IndexOf(Federation.Hubs, node);
         Network.Unplug(machine);
         var advanced = job.AdvanceAsync();
-        Assert.That(await Federation.EndAsync(node), Is.EqualTo(1), "a removed node exits, so that it can be restarted");
+        Assert.That(
+            await Federation.EndAsync(node), Is.EqualTo(1), "a removed node exits, so that it can be restarted");
         Federation.Start(node);
         // The first seed node forms its own cluster before its network returns. It must not stay in that cluster.
         var isFirstSeed = machine == 0;

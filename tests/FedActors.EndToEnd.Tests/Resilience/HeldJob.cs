@@ -67,7 +67,8 @@ public sealed class HeldJob
     public async Task<int> CountHospitalsOfLastRoundAsync()
     {
         using var hub = await HubEndpoint.ConnectAsync(_federation.Office.Researcher, OpenStudy.Silent, default);
-        var listing = await OperatorClient.AskAsync<RoundListing>(hub, new OperatorRequest.ListRounds(FullName), default);
+        var listing =
+            await OperatorClient.AskAsync<RoundListing>(hub, new OperatorRequest.ListRounds(FullName), default);
         return listing.Rounds[^1].Included.Length;
     }
 

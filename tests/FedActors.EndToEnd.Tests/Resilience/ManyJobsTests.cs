@@ -59,7 +59,7 @@ public sealed class ManyJobsTests : SharedNodes
         await Federation.Study.ProposeAsync();
         var job = Federation.WriteJob("refused", $"{AllHospitals}, privacy {{ mode = patient-local, epsilon = 2 }}");
 
-        var (exitCode, _, _) = Fedactors.RunHere("job", "run", job, "--study", OpenStudy.Usual,
+        var (exitCode, _, _) = Fedactors.RunHere("job", "run", job, "--study", OpenStudy.Default,
             "--out", Federation.Office.PathOf("run"), "--identity", Federation.Office.Researcher);
 
         var failedAttempts = Ask("rounds", "list", "--job", "refused")["failedAttempts"]!.AsArray();

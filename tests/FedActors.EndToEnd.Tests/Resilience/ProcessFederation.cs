@@ -236,7 +236,7 @@ public sealed class ProcessFederation(
     /// <summary>Deletes what a site keeps of its jobs.</summary>
     public void DeleteState(string site) => Directory.Delete(Office.PathOf(site, "state"), recursive: true);
 
-    /// <summary>Deletes a stopped node's database. A hospital keeps its book of studies and its release record.
+    /// <summary>Deletes a stopped node's database. A hospital keeps its study log and its release record.
     /// </summary>
     public void DeleteJournal(string site)
     {
@@ -268,7 +268,7 @@ public sealed class ProcessFederation(
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var (asked, committed) = (nodes.ToHashSet(), 0);
-        Office.Local.Logged += Hear;
+        Office.Local.Logged += Receive;
         foreach (var node in asked)
             if (isPastHeard && HeardOf(node).Contains(text, StringComparison.Ordinal))
                 found.TrySetResult(node);
@@ -281,10 +281,10 @@ public sealed class ProcessFederation(
         }
         finally
         {
-            Office.Local.Logged -= Hear;
+            Office.Local.Logged -= Receive;
         }
 
-        void Hear(LocalNode node, string line)
+        void Receive(LocalNode node, string line)
         {
             if (line.Contains("is committed", StringComparison.Ordinal))
                 Interlocked.Increment(ref committed);

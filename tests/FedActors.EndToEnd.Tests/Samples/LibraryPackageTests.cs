@@ -42,7 +42,8 @@ public sealed partial class LibraryPackageTests : IDisposable
             RedirectStandardError = true,
         };
         using var process = Process.Start(start)!;
-        var streams = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        var streams =
+            await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();
         Assert.That(process.ExitCode == 0, Is.EqualTo(succeeds), string.Concat(streams));
         return string.Concat(streams);
@@ -63,7 +64,8 @@ public sealed partial class LibraryPackageTests : IDisposable
             File.Copy(Path.Combine(Checkout.Root, "samples", file), copy.FullName);
         }
         var cache = await RunDotnetAsync(Project, succeeds: true, "nuget", "locals", "global-packages", "--list");
-        await RunDotnetAsync(Project, succeeds: true, "restore", "--packages", Path.Combine(_folder.FullName, "packages"),
+        await RunDotnetAsync(
+            Project, succeeds: true, "restore", "--packages", Path.Combine(_folder.FullName, "packages"),
             $"-p:RestoreAdditionalProjectSources={feed}", $"-p:RestoreFallbackFolders={cache.Split(": ")[1].Trim()}");
     }
 
@@ -71,7 +73,8 @@ public sealed partial class LibraryPackageTests : IDisposable
     {
         if (source is not null)
             await File.WriteAllTextAsync(Path.Combine(Project, "Program.cs"), source);
-        await RunDotnetAsync(Project, succeeds: true, "build", "--no-restore", "-warnaserror", "--disable-build-servers");
+        await RunDotnetAsync(
+            Project, succeeds: true, "build", "--no-restore", "-warnaserror", "--disable-build-servers");
         return await RunDotnetAsync(Project, succeeds, "bin/Debug/net10.0/Biopsies.dll");
     }
 

@@ -2,8 +2,8 @@ using FedActors.TestKit.Reference;
 
 namespace FedActors.EndToEnd.Tests.Samples;
 
-/// <summary>A command without noise in a sample's README prints the output shown there, and gives the recorded weights and
-/// metrics. Only timings may differ.</summary>
+/// <summary>A command without noise in a sample's README prints the output shown there, and gives the recorded weights
+/// and metrics. Only timings may differ.</summary>
 public sealed class ReadmeTests
 {
     [TestCase("breast-tumour", "", "without-noise")]
@@ -15,7 +15,8 @@ public sealed class ReadmeTests
     public void A_sample_prints_what_its_readme_shows(string sample, string folder, string? job = null)
     {
         var blocks = File.ReadAllText(Path.Combine(Fedactors.Root, "samples", sample, "README.md")).Split("```\n");
-        var command = blocks.First(block => block.Contains($"/{job ?? "job"}.conf", StringComparison.Ordinal)).Trim().Split(" -- ")[1].Split(' ');
+        var command = blocks.First(block => block.Contains($"/{job ?? "job"}.conf", StringComparison.Ordinal)).Trim()
+            .Split(" -- ")[1].Split(' ');
         var shown = blocks.First(block => block.StartsWith($"{job ?? sample}: ", StringComparison.Ordinal));
         var data = folder.Length > 0 ? SharedFolder.Path($"data/{folder}") : "";
         var results = Directory.CreateTempSubdirectory("fedactors-e2e-").FullName;

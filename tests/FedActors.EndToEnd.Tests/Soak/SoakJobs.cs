@@ -96,7 +96,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
             yield return "No job has waited for an officer, so the check of approvals is blind.";
         foreach (var (hospital, job) in _approvals)
         {
-            if (new StudyBookFile(ReadNode(hospital).Data).Read().FindJob(job)?.Decision is not { IsApproved: true })
+            if (new StudyLogFile(ReadNode(hospital).Data).Read().FindJob(job)?.Decision is not { IsApproved: true })
                 yield return $"{hospital} has lost its approval of {job}.";
         }
         foreach (var loss in Hospitals.SelectMany(ListLostCharges))
@@ -207,6 +207,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
 
     private sealed record Outcome(string Kind, string Name, TimeSpan Time, string? Result, string Failure)
     {
-        public bool HasSpentItsRounds => Failure.Contains(PrivacyFaults.GrantExhausted.Code(), StringComparison.Ordinal);
+        public bool HasSpentItsRounds =>
+            Failure.Contains(PrivacyFaults.GrantExhausted.Code(), StringComparison.Ordinal);
     }
 }

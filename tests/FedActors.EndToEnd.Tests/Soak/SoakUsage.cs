@@ -12,7 +12,7 @@ internal sealed class SoakUsage(ProcessFederation federation, Postgres server)
     private const int Points = 6;
 
     // A node remembers each job in its records. All else must have a limit.
-    private const double MostGrowth = 1.5;
+    private const double MaxGrowth = 1.5;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
@@ -50,7 +50,7 @@ internal sealed class SoakUsage(ProcessFederation federation, Postgres server)
         var sixth = Math.Max(1, _readings.Count / Points);
         var early = _readings.Skip(sixth).Take(sixth).Min(reading => reading.HospitalHeap);
         var late = _readings.TakeLast(sixth).Min(reading => reading.HospitalHeap);
-        if (late > MostGrowth * early)
+        if (late > MaxGrowth * early)
             yield return $"The live heap of {Spared} has grown from {early} to {late} bytes.";
     }
 

@@ -19,14 +19,14 @@ public sealed class HeldJobTests : ActorTest
         book.Add(new StudyEvent.JobDecided(default, name, "officer", IsApproved: true, ""));
         var store = new HeldStore(hub.Next.Job);
         var agent = Sys.ActorOf(HospitalAgent.Props(hub[0].Site with { Store = store }));
-        var wanted = hub.WantHello();
+        var wanted = hub.WantAnnouncement();
 
         agent.Tell(wanted, TestActor);
         agent.Tell(wanted with { Id = wanted.Id with { Job = name }, Job = other.Hash }, TestActor);
 
-        Assert.That(ExpectMsg<KeyProtocol.HelloSent>().Id.Job, Is.EqualTo(name));
+        Assert.That(ExpectMsg<KeyProtocol.AnnouncementSent>().Id.Job, Is.EqualTo(name));
         store.Released.SetResult();
-        Assert.That(ExpectMsg<KeyProtocol.HelloSent>().Id, Is.EqualTo(wanted.Id));
+        Assert.That(ExpectMsg<KeyProtocol.AnnouncementSent>().Id, Is.EqualTo(wanted.Id));
     }
 
     /// <summary>Has no files. One job waits for each of its reads.</summary>
@@ -36,15 +36,15 @@ public sealed class HeldJobTests : ActorTest
 
         public ImmutableArray<string> ListJobs() => [];
 
-        public IReadOnlyList<byte[]>? Read(string job, KeptFile file)
+        public IReadOnlyList<byte[]>? Read(string job, JobFileKind file)
         {
             if (job == held)
                 Released.Task.Wait();
             return null;
         }
 
-        public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) { }
+        public void Write(string job, JobFileKind file, ImmutableArray<ReadOnlyMemory<byte>> parts) { }
 
-        public void Delete(string job, KeptFile file) { }
+        public void Delete(string job, JobFileKind file) { }
     }
 }

@@ -23,20 +23,20 @@ public sealed class IncidentTests : IDisposable
     private readonly PlayedHub _hub = new(Job);
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UnixEpoch);
     private readonly List<Effect.Log> _log = [];
-    private readonly FullDisk _book;
+    private readonly FullDisk _studyLog;
     private readonly MadeUpData _data;
-    private ReadingWatch _watch = null!;
+    private IncidentRecorder _watch = null!;
 
     public IncidentTests()
     {
-        _book = new FullDisk(_hub.Approve(hospital: 0, MadeUpSite.Lenient));
+        _studyLog = new FullDisk(_hub.Approve(hospital: 0, MadeUpSite.Lenient));
         _data = new MadeUpData(_hub.Ids[0]);
         Restart();
     }
 
     private InlineHospital Hospital => _hub[0];
 
-    private IncidentLog Incidents => _book.Read().Incidents;
+    private IncidentLog Incidents => _studyLog.Read().Incidents;
 
     private long Charges => Hospital.Site.Privacy!.Ledger!.Ledger.Grants.Sum(grant => grant.Charged);
 
@@ -49,7 +49,7 @@ public sealed class IncidentTests : IDisposable
         var failed = _hub.Ask<RoundProtocol.Declined>(_hub.Ids[0], _hub.MakeOffer(isGuarded: true));
         _data.OnRead = () => { };
         Restart();
-        var stopped = _hub.Ask<RoundProtocol.Declined>(_hub.Ids[0], _hub.WantHello());
+        var stopped = _hub.Ask<RoundProtocol.Declined>(_hub.Ids[0], _hub.WantAnnouncement());
 
         Assert.That(Hospital.Releases.Entries, Is.Empty);
         Assert.That(Charges, Is.EqualTo(1));
@@ -59,7 +59,7 @@ public sealed class IncidentTests : IDisposable
         Assert.That(incident.Describe(), Does.Contain(nameof(InvalidOperationException)).And.Not.Contain(Secret));
         Assert.That($"{failed} {stopped}", Does.Not.Contain("Exception").And.Not.Contain(Secret));
 
-        _book.Write(_ => new StudyEvent.IncidentAcknowledged(default, incident.Number, "officer", "Explained."));
+        _studyLog.Write(_ => new StudyEvent.IncidentAcknowledged(default, incident.Number, "officer", "Explained."));
         _hub.BeginGeneration(_hub.Ids);
         _hub.RunRounds(1);
         Assert.That(Incidents.Open, Is.Empty);
@@ -75,7 +75,7 @@ public sealed class IncidentTests : IDisposable
         Assert.That(Incidents.Open.Single().ToFault().Number, Is.EqualTo(HospitalFaults.FitSteered));
         Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
 
-        _book.Write(_ => new StudyEvent.IncidentAcknowledged(default, 1, "officer", "Explained."));
+        _studyLog.Write(_ => new StudyEvent.IncidentAcknowledged(default, 1, "officer", "Explained."));
         _watch.ReportSteering(new RoundId("other.fit", 5, 1));
         Assert.That(Incidents.Open.Single().Number, Is.EqualTo(2));
     }
@@ -92,7 +92,7 @@ public sealed class IncidentTests : IDisposable
     [Test]
     public void A_trainer_that_was_asked_before_the_incident_neither_pays_nor_reads()
     {
-        _book.Write(_ => Failure("other.job", ReadingFailure.Error));
+        _studyLog.Write(_ => Failure("other.job", DataAccessFailure.Error));
         _data.OnRead = () => Assert.Fail("It has read.");
 
         Assert.That(Train(), Is.InstanceOf<StepExecutor.NotRecorded>());
@@ -103,13 +103,13 @@ public sealed class IncidentTests : IDisposable
     public void An_error_that_the_book_cannot_take_stops_all_reading_and_is_written_later()
     {
         Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
-        _book.IsFull = true;
+        _studyLog.IsFull = true;
         _data.OnRead = () => throw new InvalidOperationException();
         Assert.That(Train(), Is.InstanceOf<StepExecutor.StepFailed>());
 
         _data.OnRead = () => { };
         Assert.That(Train(), Is.InstanceOf<StepExecutor.NotRecorded>());
-        _book.IsFull = false;
+        _studyLog.IsFull = false;
         Assert.That(Train(), Is.InstanceOf<StepExecutor.NotRecorded>());
         Assert.That(Incidents.Open, Has.Count.EqualTo(1));
     }
@@ -130,7 +130,7 @@ public sealed class IncidentTests : IDisposable
 
         Assert.That(open, Is.EqualTo((int[])[0, 0, 1]));
         Assert.That(Incidents.Open.Single().Failures.Select(failure => failure.Kind),
-            Has.Exactly(3).EqualTo(ReadingFailure.Crash));
+            Has.Exactly(3).EqualTo(DataAccessFailure.Crash));
     }
 
     [Test]
@@ -138,10 +138,10 @@ public sealed class IncidentTests : IDisposable
     {
         var store = Hospital.Site.Store;
         BeginReading("heparin.one");
-        var marker = store.Read("heparin.one", KeptFile.Reading)!;
+        var marker = store.Read("heparin.one", JobFileKind.Reading)!;
         Restart();
 
-        store.Write("heparin.one", KeptFile.Reading, [.. marker.Select(part => (ReadOnlyMemory<byte>)part)]);
+        store.Write("heparin.one", JobFileKind.Reading, [.. marker.Select(part => (ReadOnlyMemory<byte>)part)]);
         Restart();
 
         Assert.That(Incidents.Interruptions, Has.Count.EqualTo(1));
@@ -169,11 +169,12 @@ public sealed class IncidentTests : IDisposable
             stop.Cancel();
         };
 
-        var result = Train(task => task with { Stop = stop.Token, LateFrom = _clock.GetUtcNow().AddMinutes(5) });
+        var result =
+            Train(task => task with { CancellationToken = stop.Token, LateFrom = _clock.GetUtcNow().AddMinutes(5) });
 
         Assert.That(result, Is.InstanceOf<StepExecutor.Cancelled>());
         Assert.That(Incidents.Interruptions.Select(failure => failure.Kind),
-            isLate ? Is.EqualTo([ReadingFailure.MissedDeadline]) : Is.Empty);
+            isLate ? Is.EqualTo([DataAccessFailure.MissedDeadline]) : Is.Empty);
     }
 
     [Test]
@@ -195,7 +196,8 @@ public sealed class IncidentTests : IDisposable
         var incidents = new List<int>();
         foreach (var (index, job) in jobs.Index())
         {
-            _book.Write(_ => Failure(job, index % 2 == 0 ? ReadingFailure.Crash : ReadingFailure.MissedDeadline));
+            _studyLog.Write(
+                _ => Failure(job, index % 2 == 0 ? DataAccessFailure.Crash : DataAccessFailure.MissedDeadline));
             incidents.Add(Incidents.All.Count);
         }
 
@@ -204,7 +206,7 @@ public sealed class IncidentTests : IDisposable
         Assert.That(Incidents.Interruptions, Has.Count.EqualTo(4));
     }
 
-    private StudyEvent.ReadingFailed Failure(string job, ReadingFailure kind)
+    private StudyEvent.ReadingFailed Failure(string job, DataAccessFailure kind)
     {
         _clock.Advance(TimeSpan.FromSeconds(1));
         return new StudyEvent.ReadingFailed(_clock.GetUtcNow(), job, Round: 1, kind, Cause: "");
@@ -220,7 +222,7 @@ public sealed class IncidentTests : IDisposable
     private void Restart()
     {
         Hospital.Restart();
-        _watch = new ReadingWatch(_book, Hospital.Site.Store, _clock, _log.Add);
+        _watch = new IncidentRecorder(_studyLog, Hospital.Site.Store, _clock, _log.Add);
         _watch.Start();
         Hospital.Site = Hospital.Site with { Data = _data, Readings = _watch };
     }
@@ -231,17 +233,17 @@ public sealed class IncidentTests : IDisposable
         return new StepExecutor(Hospital.Site, _log.Add).RunAsync(change?.Invoke(task) ?? task).AsTask().Result;
     }
 
-    private sealed class FullDisk(IStoredBook book) : IStoredBook
+    private sealed class FullDisk(IStoredStudyLog studyLog) : IStoredStudyLog
     {
         public bool IsFull { get; set; }
 
-        public StudyBook Read() => book.Read();
+        public StudyLog Read() => studyLog.Read();
 
-        public void Write(Func<StudyBook, StudyEvent?> decide)
+        public void Write(Func<StudyLog, StudyEvent?> decide)
         {
             if (IsFull)
-                throw new FaultException(new Fault(HospitalFaults.StudyBookUnusable, "The disk is full.", "", ""));
-            book.Write(decide);
+                throw new FaultException(new Fault(HospitalFaults.StudyLogUnusable, "The disk is full.", "", ""));
+            studyLog.Write(decide);
         }
     }
 }

@@ -49,7 +49,8 @@ public sealed class PrivateRoundTests : IDisposable
             Assert.That(sum.TotalWeight, Is.EqualTo(Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
-            Assert.That(code.Words, Is.EqualTo(plan.Bind().Model.Layout.Length + 1 + FixedPointCode.HiddenCoordinates), "no loss");
+            Assert.That(code.Words,
+                Is.EqualTo(plan.Bind().Model.Layout.Length + 1 + FixedPointEncoding.HiddenCoordinates), "no loss");
         }
     }
 
@@ -156,11 +157,12 @@ public sealed class PrivateRoundTests : IDisposable
     {
         var site = _study.CreateSite(new TrainerData(new TabularTrainer(Plans.Patients(rows, 4, seed: 3))));
         var policy = MadeUpSite.Lenient with { NominalPatients = Nominal };
-        var privacy = new SitePrivacy(policy, ledger, null, random, TimeProvider.System) { AllowsRepeats = true };
+        var privacy =
+            new HospitalPrivacyOptions(policy, ledger, null, random, TimeProvider.System) { AllowsRepeats = true };
         return site with { Privacy = privacy };
     }
 
-    private static FixedPointCode CodeOf(SmallJob plan) => TrainingCode.Choose(plan.Bind(), hospitals: 5);
+    private static FixedPointEncoding CodeOf(SmallJob plan) => TrainingEncoding.Choose(plan.Bind(), hospitals: 5);
 
     private StepExecutor.Result Run(SmallJob plan, HospitalSite site, int round = 1) =>
         new StepExecutor(site, _log.Add).RunAsync(_study.CreateTask(plan, round)).AsTask().Result;
@@ -172,13 +174,14 @@ public sealed class PrivateRoundTests : IDisposable
 
         public Exception Failure { get; init; } = new InvalidOperationException("An unexpected value.");
 
-        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
             ValueTask.FromResult(new Readiness(null, Patients));
 
-        public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>
+        public ValueTask<TrainingResult> TrainAsync(
+            TrainingTask task, Memory<byte> update, CancellationToken cancellationToken) =>
             throw new InvalidOperationException("A patient's value is not expected here.");
 
-        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
         public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>

@@ -25,7 +25,7 @@ public sealed class ReleaseTests : IDisposable
         Assert.That((entry.Person, entry.Study, entry.Job), Is.EqualTo(("ada", "heparin", "fit")));
         Assert.That((entry.Round, entry.Attempt, entry.Step), Is.EqualTo((1, 2, "train")));
         Assert.That((entry.Noise, entry.Epsilon), Is.EqualTo(("off", (double?)null)));
-        Assert.That(entry.Snapshot, Is.EqualTo($"{_study.Permit.Snapshot}"));
+        Assert.That(entry.Snapshot, Is.EqualTo($"{_study.Authorization.Snapshot}"));
         Assert.That(entry.Bytes, Is.EqualTo(trained.Update!.Length));
         Assert.That(entry.Partners, Is.EqualTo((string[])["h2", "h3", "h4"]));
     }
@@ -35,7 +35,7 @@ public sealed class ReleaseTests : IDisposable
     {
         var task = CreateTask(PrivatePlans.Of(features: 4));
 
-        var entry = ReleaseEntry.DescribeVector(_site.Hospital, task.Permit, task.Offer, task.Round);
+        var entry = ReleaseEntry.DescribeVector(_site.Hospital, task.Authorization, task.Offer, task.Round);
 
         var exact = task.Round.Step.Noise!.Budget.Terms.Cost.Epsilon;
         Assert.That(entry.Epsilon, Is.InRange(exact, exact * 1.001));

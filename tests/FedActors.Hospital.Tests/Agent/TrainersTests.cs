@@ -38,10 +38,10 @@ public sealed class TrainersTests : IDisposable
     [Test]
     public void Many_job_names_start_no_more_trainers_than_a_hospital_keeps_jobs()
     {
-        for (var number = 0; number < 3 * HospitalMachine.MostJobs; number++)
+        for (var number = 0; number < 3 * HospitalMachine.MaxJobs; number++)
             _trainers.Close(Add($"job-{number}"));
 
-        Assert.That(Children, Has.Count.EqualTo(HospitalMachine.MostJobs));
+        Assert.That(Children, Has.Count.EqualTo(HospitalMachine.MaxJobs));
     }
 
     [Test]

@@ -58,8 +58,8 @@ public sealed class ConnectionMachineTests : IDisposable
         Handle(Ready, Inbox);
 
         Assert.That(Last<Posted>().Messages.Select(piece => piece.Number), Is.EqualTo([2, 3]));
-        Assert.That(Answer<Posted>(new Heard(3)), Has.None.InstanceOf<AskHub>());
-        Assert.That(Handle(new HubAnswered(first, new Heard(2), default)), Has.None.InstanceOf<AskHub>());
+        Assert.That(Answer<Posted>(new Acknowledged(3)), Has.None.InstanceOf<AskHub>());
+        Assert.That(Handle(new HubAnswered(first, new Acknowledged(2), default)), Has.None.InstanceOf<AskHub>());
     }
 
     [Test]
@@ -72,7 +72,7 @@ public sealed class ConnectionMachineTests : IDisposable
 
         Assert.That(Answer<Posted>(Silence), Has.None.InstanceOf<Effect.StartTimer>());
         Assert.That(Handle(new HubAnswered(first, Silence, default)), Has.One.InstanceOf<Effect.StartTimer>());
-        Assert.That(Handle(new HubAnswered(first, new Heard(2), default)), Has.One.InstanceOf<AskHub>());
+        Assert.That(Handle(new HubAnswered(first, new Acknowledged(2), default)), Has.One.InstanceOf<AskHub>());
         Assert.That(Last<Posted>().Messages.Single().Number, Is.EqualTo(3));
     }
 
@@ -84,7 +84,7 @@ public sealed class ConnectionMachineTests : IDisposable
         var effects = Enumerable.Range(0, 10).SelectMany(_ => Handle(Ready, Inbox));
 
         Assert.That(effects.OfType<AskHub>().ToList(), Has.Count.EqualTo(3));
-        Assert.That(Answer<Posted>(new Heard(4)), Has.One.InstanceOf<AskHub>());
+        Assert.That(Answer<Posted>(new Acknowledged(4)), Has.One.InstanceOf<AskHub>());
     }
 
     [Test]
@@ -92,7 +92,7 @@ public sealed class ConnectionMachineTests : IDisposable
     {
         AttachTo(term: 1);
         var former = Inbox;
-        Answer<MailWanted>(new Broken(default));
+        Answer<MailRequested>(new Broken(default));
         AttachTo(term: 2);
 
         Assert.That(Handle(Ready, former), Is.Empty);
@@ -103,7 +103,7 @@ public sealed class ConnectionMachineTests : IDisposable
     public void A_former_leader_gets_no_session()
     {
         AttachTo(term: 2);
-        Answer<MailWanted>(new Broken(default));
+        Answer<MailRequested>(new Broken(default));
 
         Assert.That(Challenge(term: 1), Has.None.InstanceOf<AskHub>().And.One.InstanceOf<Effect.StartTimer>());
     }
@@ -114,10 +114,10 @@ public sealed class ConnectionMachineTests : IDisposable
         AttachTo(term: 1);
         Handle(Ready, Inbox);
         var retry = Answer<Posted>(Silence).OfType<Effect.StartTimer>().Single().Message;
-        Answer<MailWanted>(new Broken(default));
+        Answer<MailRequested>(new Broken(default));
 
         Assert.That(Handle(retry), Is.Empty);
-        Assert.That(Answer<Posted>(new Heard(2)), Is.Empty);
+        Assert.That(Answer<Posted>(new Acknowledged(2)), Is.Empty);
     }
 
     [Test]
@@ -148,7 +148,7 @@ public sealed class ConnectionMachineTests : IDisposable
     private void AttachTo(int term)
     {
         Challenge(term);
-        Answer<Posted>(new Heard(1));
+        Answer<Posted>(new Acknowledged(1));
     }
 
     private Effect[] Challenge(int term)

@@ -96,8 +96,8 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     public async Task A_busy_agent_gets_no_more_than_the_backlog_even_if_the_hub_replaces_the_inbox()
     {
         var agent = CreateTestProbe();
-        var backlog = new Backlog(Clock);
-        var letter = new InboxMessage(1, new StudyProtocol.DatasetsWanted(), Bytes: 1 << 20);
+        var backlog = new MailboxBackpressure(Clock);
+        var letter = new InboxMessage(1, new StudyProtocol.DatasetsRequested(), Bytes: 1 << 20);
 
         for (var restart = 0; restart < 3; restart++)
         {
@@ -111,18 +111,19 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         var waiting = new List<object>();
         while (agent.ExpectMsg<object>() is var next and not "end")
             waiting.Add(next);
-        Assert.That(waiting.OfType<IWireMessage>().Count(), Is.EqualTo(Backlog.MostBytes / letter.Bytes));
-        waiting.OfType<Backlog.Receipt>().Last().Confirm();
-        Assert.That(backlog.TryAdd(Backlog.MostBytes));
+        Assert.That(waiting.OfType<IWireMessage>().Count(), Is.EqualTo(MailboxBackpressure.MaxBytes / letter.Bytes));
+        waiting.OfType<MailboxBackpressure.Receipt>().Last().Confirm();
+        Assert.That(backlog.TryAdd(MailboxBackpressure.MaxBytes));
     }
 
     [Test]
     public void A_receipt_that_a_restart_of_the_agent_has_lost_is_repeated()
     {
-        var backlog = new Backlog(Clock);
-        backlog.TryAdd(Backlog.MostBytes);
+        var backlog = new MailboxBackpressure(Clock);
+        backlog.TryAdd(MailboxBackpressure.MaxBytes);
         backlog.TakeReceipt();
-        Assert.That((backlog.TryAdd(1), backlog.TakeReceipt()), Is.EqualTo((false, (Backlog.Receipt?)null)));
+        Assert.That(
+            (backlog.TryAdd(1), backlog.TakeReceipt()), Is.EqualTo((false, (MailboxBackpressure.Receipt?)null)));
 
         Advance(TimeSpan.FromMinutes(1));
         backlog.TakeReceipt()!.Confirm();
@@ -139,18 +140,18 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         var test = TestActor;
 
         for (var sent = 0; sent < 100; sent++)
-            agent.Tell(new StudyProtocol.AnswersWanted(sent, [hub.Permit.Job.Hash]), test);
-        agent.Tell(new Backlog.Receipt(() => test.Tell("confirmed")));
+            agent.Tell(new StudyProtocol.AnswersRequested(sent, [hub.Authorization.Job.Hash]), test);
+        agent.Tell(new MailboxBackpressure.Receipt(() => test.Tell("confirmed")));
 
         Assert.That(ReceiveN(100), Is.All.InstanceOf<StudyProtocol.Answered>());
         ExpectMsg("confirmed");
     }
 
-    private IActorRef Open(IActorRef agent, Backlog? backlog = null)
+    private IActorRef Open(IActorRef agent, MailboxBackpressure? backlog = null)
     {
         var settings =
             new HubConnection.ConnectionSettings(default, null!, null!, _files, SecureRandomSource.Instance, Clock);
-        return ChildActorOf(Props.Create<HubInbox>(settings, agent, backlog ?? new Backlog(Clock)));
+        return ChildActorOf(Props.Create<HubInbox>(settings, agent, backlog ?? new MailboxBackpressure(Clock)));
     }
 
     /// <summary>Sends far more bytes than it has announced.</summary>
@@ -160,19 +161,20 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
 
         public bool Hangs { get; set; }
 
-        public Task FetchAsync(Download file, CancellationToken stop)
+        public Task FetchAsync(Download file, CancellationToken cancellationToken)
         {
             Fetched.Enqueue(file);
             if (Hangs)
-                return Task.Delay(Timeout.Infinite, stop);
-            return file.ReadAsync(new MemoryStream(new byte[1 << 20]), () => { }, stop);
+                return Task.Delay(Timeout.Infinite, cancellationToken);
+            return file.ReadAsync(new MemoryStream(new byte[1 << 20]), () => { }, cancellationToken);
         }
 
         public Task<IWireMessage> AskAsync(
-            SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop) =>
+            SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
-        public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
+        public Task SendAsync(
+            Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
         public void Dispose() { }

@@ -9,7 +9,7 @@ namespace FedActors.Hospital.Tests.Policy;
 
 public sealed class PolicyFileTests
 {
-    private const string Least = "scope = ward, nominal-patients = 2000";
+    private const string Min = "scope = ward, nominal-patients = 2000";
 
     private string _file = "";
 
@@ -22,7 +22,7 @@ public sealed class PolicyFileTests
     [Test]
     public void A_minimal_policy_gets_strict_defaults()
     {
-        var policy = Read(Least);
+        var policy = Read(Min);
         Assert.That(policy with { Modes = [], Updates = null }, Is.EqualTo(new HospitalPolicy(
             "ward", [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
             new CompositionRule(6, 1e-5), 2000, 3, 0, 0.5, 1,
@@ -35,42 +35,42 @@ public sealed class PolicyFileTests
     public void An_old_key_is_named_with_the_new_one(
         [Values("privacy-required", "without-noise", "training-without-noise")] string key)
     {
-        var refused = Assert.Throws<FaultException>(() => Read($"{Least}, {key} = refuse"))!;
+        var refused = Assert.Throws<FaultException>(() => Read($"{Min}, {key} = refuse"))!;
         Assert.That(refused.Faults.Single().Fix, Does.Contain("maximum-access"));
     }
 
     [Test]
     public void The_removed_rule_about_plain_sums_names_its_successor()
     {
-        var refused = Assert.Throws<FaultException>(() => Read($"{Least}, secure-aggregation-required = on"))!;
+        var refused = Assert.Throws<FaultException>(() => Read($"{Min}, secure-aggregation-required = on"))!;
 
         Assert.That(refused.Faults.Single().Fix, Does.Contain("always secure"));
     }
 
     [Test]
     public void A_fixed_Renyi_order_uses_the_lifetime_delta() =>
-        Assert.That(Read($"{Least}, composition = renyi, renyi-order = 8").Rule,
+        Assert.That(Read($"{Min}, composition = renyi, renyi-order = 8").Rule,
             Is.EqualTo(new CompositionRule(8, 1e-5)));
 
     [TestCase("scope = ward", "FA-1006", "policy.nominal-patients")]
     [TestCase("nominal-patients = 2000", "FA-1006", "policy.scope")]
-    [TestCase(Least + ", epsilon-lifetime = 0", "FA-6001", "policy.epsilon-lifetime")]
-    [TestCase(Least + ", delta-per-job = 2", "FA-6002", "policy.delta-per-job")]
-    [TestCase(Least + ", epsilon-per-job = 5", "FA-6035", "policy.epsilon-per-job")]
-    [TestCase(Least + ", delta-per-job = 1e-4", "FA-6035", "policy.delta-per-job")]
-    [TestCase(Least + ", delta-lifetime = 1e-3", "FA-6002", "policy.delta-lifetime")]
-    [TestCase(Least + ", modes = [local]", "FA-1007", "policy.modes")]
-    [TestCase(Least + ", modes = []", "FA-6035", "policy.modes")]
-    [TestCase(Least + ", modes = [patient-distributed], assumed-colluders = 3", "FA-6035", "policy.assumed-colluders")]
-    [TestCase(Least + ", maximum-sampling-rate = 2", "FA-6003", "policy.maximum-sampling-rate")]
-    [TestCase(Least + ", minimum-noise-multiplier = 0", "FA-6004", "policy.minimum-noise-multiplier")]
-    [TestCase(Least + ", composition = advanced", "FA-1007", "policy.composition")]
-    [TestCase(Least + ", renyi-order = 1", "FA-1005", "policy.renyi-order")]
-    [TestCase(Least + ", without-nose = refuse", "FA-1003", "policy.without-nose")]
-    [TestCase(Least + ", privacy-required = off", "FA-1003", "policy.privacy-required")]
-    [TestCase(Least + ", maximum-access = \"\"", "FA-1007", "policy.maximum-access")]
-    [TestCase(Least + ", maximum-access = off", "FA-1007", "policy.maximum-access")]
-    [TestCase(Least + ", algorithms = [fedavg; sgd]", "FA-1007", "policy.algorithms")]
+    [TestCase(Min + ", epsilon-lifetime = 0", "FA-6001", "policy.epsilon-lifetime")]
+    [TestCase(Min + ", delta-per-job = 2", "FA-6002", "policy.delta-per-job")]
+    [TestCase(Min + ", epsilon-per-job = 5", "FA-6035", "policy.epsilon-per-job")]
+    [TestCase(Min + ", delta-per-job = 1e-4", "FA-6035", "policy.delta-per-job")]
+    [TestCase(Min + ", delta-lifetime = 1e-3", "FA-6002", "policy.delta-lifetime")]
+    [TestCase(Min + ", modes = [local]", "FA-1007", "policy.modes")]
+    [TestCase(Min + ", modes = []", "FA-6035", "policy.modes")]
+    [TestCase(Min + ", modes = [patient-distributed], assumed-colluders = 3", "FA-6035", "policy.assumed-colluders")]
+    [TestCase(Min + ", maximum-sampling-rate = 2", "FA-6003", "policy.maximum-sampling-rate")]
+    [TestCase(Min + ", minimum-noise-multiplier = 0", "FA-6004", "policy.minimum-noise-multiplier")]
+    [TestCase(Min + ", composition = advanced", "FA-1007", "policy.composition")]
+    [TestCase(Min + ", renyi-order = 1", "FA-1005", "policy.renyi-order")]
+    [TestCase(Min + ", without-nose = refuse", "FA-1003", "policy.without-nose")]
+    [TestCase(Min + ", privacy-required = off", "FA-1003", "policy.privacy-required")]
+    [TestCase(Min + ", maximum-access = \"\"", "FA-1007", "policy.maximum-access")]
+    [TestCase(Min + ", maximum-access = off", "FA-1007", "policy.maximum-access")]
+    [TestCase(Min + ", algorithms = [fedavg; sgd]", "FA-1007", "policy.algorithms")]
     public void A_policy_with_a_fault_is_refused(string body, string code, string path)
     {
         var refused = Assert.Throws<FaultException>(() => Read(body))!;

@@ -36,7 +36,8 @@ public sealed class PolicyRulesTests
     };
 
     private static readonly PrivacyPlan Local = new(PrivacyMode.PatientLocal, Epsilon: 2, SamplingRate: 0.2);
-    private static readonly PrivacyPlan Shared = Local with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 5 };
+    private static readonly PrivacyPlan Shared =
+        Local with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 5 };
 
     private static readonly SmallJob Plan = Plans.Small(features: 1, patients: 1000, minimum: 4, name: "job")
         .WithTraining(_ => SameSteps.Take(20, 1, 1, null, 0)).With(Local);
@@ -50,10 +51,13 @@ public sealed class PolicyRulesTests
         Break("delta-per-job", HospitalFaults.JobBudgetAbovePolicy, Plan.With(Local with { Delta = 1.1e-6 })),
         Break("minimum-noise-multiplier", HospitalFaults.NoiseBelowPolicy, Plan,
             Policy with { MinimumNoiseMultiplier = 20 }),
-        Break("maximum-sampling-rate", HospitalFaults.SamplingAbovePolicy, Plan.With(Local with { SamplingRate = 0.26 })),
+        Break(
+            "maximum-sampling-rate", HospitalFaults.SamplingAbovePolicy, Plan.With(Local with { SamplingRate = 0.26 })),
         Break("maximum-rounds", HospitalFaults.RoundsAbovePolicy, Plan.With(Local with { Spare = 0.51 })),
-        Break("minimum-survivors", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { MinimumSurvivors = 4 })),
-        Break("assumed-colluders", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { AssumedColluders = 0 })),
+        Break(
+            "minimum-survivors", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { MinimumSurvivors = 4 })),
+        Break(
+            "assumed-colluders", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { AssumedColluders = 0 })),
         Break("minimum-hospitals", PrivacyFaults.HospitalsBelowPolicy, Plan.WithParticipants(
             participants => participants with { Minimum = 3 })),
         Break("minimum-patients", HospitalFaults.PatientsBelowPolicy, Plan.WithPatients(499)),
@@ -136,7 +140,8 @@ public sealed class PolicyRulesTests
 
     [Test]
     public void A_round_smaller_than_the_policy_asks_for_is_refused_whatever_the_job_says() =>
-        Assert.That(PolicyRules.Check(Policy, Plan.Open(), invited: 3).Single(verdict => verdict.Refusal is not null).Rule,
+        Assert.That(
+            PolicyRules.Check(Policy, Plan.Open(), invited: 3).Single(verdict => verdict.Refusal is not null).Rule,
             Is.EqualTo("minimum-hospitals"));
 
     [Test]
@@ -178,12 +183,13 @@ public sealed class PolicyRulesTests
 
     private static RoundTask Derive(SmallJob plan) => MadeUpSite.Derive(plan, MadeUpStudy.NameHospitals(9));
 
-    private static Objection? Answer(SmallJob plan, HospitalPolicy? policy)
+    private static RoundRefusal? Answer(SmallJob plan, HospitalPolicy? policy)
     {
         using var study = new MadeUpStudy(MadeUpStudy.NameHospitals(1));
         var site = study.CreateSite();
         if (policy is not null)
-            site = site.With(new SitePrivacy(policy, null, null, SecureRandomSource.Instance, TimeProvider.System));
+            site = site.With(
+                new HospitalPrivacyOptions(policy, null, null, SecureRandomSource.Instance, TimeProvider.System));
         return StepRules.Check(Derive(plan), site);
     }
 }

@@ -50,7 +50,7 @@ public sealed class FileStoreTests : IDisposable
     [Test]
     public void The_limit_counts_an_authors_unapproved_jobs_in_all_studies_and_a_shared_file_once()
     {
-        var book = StudyBook.Empty;
+        var book = StudyLog.Empty;
         foreach (var (name, author) in new[] { ("a", "ada"), ("b", "ada"), ("c", "sam") })
         {
             var job = (MadeUpStudy.Job with { Terms = MadeUpStudy.Job.Terms.Attach(Weights) }).Within(name);
@@ -60,7 +60,7 @@ public sealed class FileStoreTests : IDisposable
             book = book.Apply(new StudyEvent.StudyReceived(default, signed, plan.Hospitals[0]));
         }
 
-        var demands = FileDemand.List(book, default, _ => true, limit: Bytes.Length);
+        var demands = RequiredFiles.List(book, default, _ => true, limit: Bytes.Length);
 
         Assert.That(demands.Where(demand => demand.IsAboveLimit).Select(demand => demand.Job.Terms.FullName),
             Is.EqualTo(["b.job", "b.twin"]));

@@ -121,13 +121,13 @@ public sealed class HospitalPatientsTests
     // The rows that the hospital trains on.
     private static HashSet<string> Trained(HospitalNode plan)
     {
-        FedActors.Tables.Patients.Records? trained = null;
-        HospitalPatients.Load(plan, (datasets, programs, key, snapshots) =>
+        FedActors.Tables.Patients.PatientRecords? trained = null;
+        HospitalPatients.Load(plan, (datasets, runnerOptions, key, snapshots) =>
         {
             var rows = DatasetRows.Read(datasets[0].Source, datasets[0].ReadDictionary());
             trained = Snapshot.Take(MadeUpStudy.Plan([]) with { Columns = ["*"] }, rows, key)
-                .HoldOut(KeyedHoldout.UsualShare).Train;
-            return HospitalTrainers.Load(datasets, programs, key, snapshots);
+                .HoldOut(KeyedHoldout.DefaultShare).Train;
+            return HospitalTrainers.Load(datasets, runnerOptions, key, snapshots);
         });
         return [.. trained!.Rows.Select(row =>
             string.Join(' ', trained.Table.Columns.Select(column => column.Text(row))))];

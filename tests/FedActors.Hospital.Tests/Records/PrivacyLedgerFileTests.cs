@@ -34,7 +34,7 @@ public sealed class PrivacyLedgerFileTests
             Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Allowed>());
             Assert.That(Charge(ledger, "a", 2), Is.InstanceOf<LedgerDecision.Allowed>());
             head = ledger.Ledger.Head;
-            Assert.That(LedgerReading.Of(Path).Ledger!.Head, Is.EqualTo(head),
+            Assert.That(LedgerContents.Of(Path).Ledger!.Head, Is.EqualTo(head),
                 "the ledger is readable while it is open for writing");
         }
         using var again = Open();
@@ -52,7 +52,8 @@ public sealed class PrivacyLedgerFileTests
         File.WriteAllBytes(Path, other);
 
         Assert.That(PrivacyLedgerFile.Open(Path, "ward", true, out var refusal), Is.Null);
-        Assert.Throws<InvalidDataException>(() => PrivacyLedgerFile.Mend(Path, "Ode", "why", null, Limit, Now, out _));
+        Assert.Throws<InvalidDataException>(
+            () => PrivacyLedgerFile.Repair(Path, "Ode", "why", null, Limit, Now, out _));
 
         Assert.That(refusal, Is.EqualTo(new PrivacyRefusal.LedgerOfAnotherVersion(version)));
         Assert.That(Bytes(), Is.EqualTo(other));
@@ -85,7 +86,7 @@ public sealed class PrivacyLedgerFileTests
             link.WaitForExit();
         foreach (var name in new[] { Path, Path + ".hard" })
         {
-            Assert.That(LedgerReading.Of(name).Ledger, Is.Not.Null);
+            Assert.That(LedgerContents.Of(name).Ledger, Is.Not.Null);
             Assert.That(PrivacyLedgerFile.Open(name, "ward", true, out var refusal), Is.Null, name);
             Assert.That(refusal, Is.EqualTo(new PrivacyRefusal.LedgerLocked()), name);
         }
@@ -118,7 +119,9 @@ public sealed class PrivacyLedgerFileTests
         var left = File.Exists(Path) ? Bytes() : null;
         // /readyz need not wait for a job. Only a write shows that a file with the same bytes is another file.
         Assert.That(ledger.Refusal,
-            how.Contains("same bytes", StringComparison.Ordinal) ? Is.Null : Is.EqualTo(new PrivacyRefusal.LedgerReplaced()));
+            how.Contains("same bytes", StringComparison.Ordinal)
+                ? Is.Null
+                : Is.EqualTo(new PrivacyRefusal.LedgerReplaced()));
         foreach (var round in new[] { 2, 3 })
             Assert.That(Refusal(Charge(ledger, "a", round)), Is.EqualTo(new PrivacyRefusal.LedgerReplaced()));
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
@@ -147,9 +150,9 @@ public sealed class PrivacyLedgerFileTests
             Assert.That(refusal, Is.EqualTo(new PrivacyRefusal.LedgerLocked()));
         }
         File.AppendAllText(Path, "torn");
-        PrivacyLedgerFile.Mend(link, "Dr. Ode", "a fire", null, new PrivacyBudget(1, 1e-7), Now, out _);
-        using var mended = Open();
-        Assert.That(mended.Ledger.Spent.Epsilon, Is.EqualTo(1));
+        PrivacyLedgerFile.Repair(link, "Dr. Ode", "a fire", null, new PrivacyBudget(1, 1e-7), Now, out _);
+        using var repaired = Open();
+        Assert.That(repaired.Ledger.Spent.Epsilon, Is.EqualTo(1));
     }
 
     [Test]
@@ -242,7 +245,7 @@ public sealed class PrivacyLedgerFileTests
     [Test]
     public void Acknowledged_records_survive_a_kill_at_any_point()
     {
-        using var key = SiteKey.Create(SecureRandomSource.Instance);
+        using var key = SigningKey.Create(SecureRandomSource.Instance);
         var newer = SignedLedgerHead.By(
             key, new HospitalId("berlin"), "ward", new LedgerHead(9, Digest.Of([1]), new PrivacyBudget(0.1, 0)));
         Func<PrivacyLedgerFile, LedgerDecision>[] script =
@@ -260,7 +263,7 @@ public sealed class PrivacyLedgerFileTests
             var answered = Answered(disk);
             foreach (var left in new[] { disk.ToArray(), disk.Flushed })
                 if (answered is { } head)
-                    Assert.That(LedgerReading.Of(new MemoryStream(left), head.Sequence).Ledger!.Head,
+                    Assert.That(LedgerContents.Of(new MemoryStream(left), head.Sequence).Ledger!.Head,
                         Is.EqualTo(head), $"killed at byte {at}");
                 else
                     Assert.That(Read(left) is { Damage: not null } or { Ledger.Spent.Epsilon: 0 }, Is.True,
@@ -326,7 +329,7 @@ public sealed class PrivacyLedgerFileTests
     [Test]
     public void A_restored_backup_is_refused_once_a_witness_shows_the_newer_head_and_still_after_a_restart()
     {
-        using var key = SiteKey.Create(SecureRandomSource.Instance);
+        using var key = SigningKey.Create(SecureRandomSource.Instance);
         SignedLedgerHead newest;
         using (var ledger = PrivacyLedgerFile.Create(Path, "ward", Basic, true, Now, Limit))
         {
@@ -357,23 +360,23 @@ public sealed class PrivacyLedgerFileTests
         var (bytes, ends) = Recorded();
         File.WriteAllBytes(Path, bytes[..(ends[2] + 7)]);
         var charge = new PrivacyBudget(0.25, 1e-7);
-        var mended = PrivacyLedgerFile.Mend(Path, "Dr. Ode", "power failure", null, charge, Now, out var kept);
+        var repaired = PrivacyLedgerFile.Repair(Path, "Dr. Ode", "power failure", null, charge, Now, out var kept);
 
         Assert.That(File.ReadAllBytes(kept), Is.EqualTo(bytes[..(ends[2] + 7)]));
         using var again = Open();
-        Assert.That(again.Ledger.Head, Is.EqualTo(mended.Head));
+        Assert.That(again.Ledger.Head, Is.EqualTo(repaired.Head));
         Assert.That(again.Ledger.Spent.Epsilon, Is.EqualTo(Terms.Cost.Epsilon + 0.25).Within(1e-12));
 
         File.WriteAllBytes(Path + ".2", bytes[..40]);
         Assert.Throws<InvalidDataException>(() =>
-            PrivacyLedgerFile.Mend(Path + ".2", "Dr. Ode", "x", null, charge, Now, out _));
+            PrivacyLedgerFile.Repair(Path + ".2", "Dr. Ode", "x", null, charge, Now, out _));
     }
 
     [Test]
     public void A_forged_head_or_an_earlier_head_of_the_same_chain_does_not_stop_the_ledger()
     {
-        using var key = SiteKey.Create(SecureRandomSource.Instance);
-        using var other = SiteKey.Create(SecureRandomSource.Instance);
+        using var key = SigningKey.Create(SecureRandomSource.Instance);
+        using var other = SigningKey.Create(SecureRandomSource.Instance);
         using var ledger = PrivacyLedgerFile.InMemory("ward", Basic, Now, Limit);
         var berlin = new HospitalId("berlin");
         Charge(ledger, "a", 1);
@@ -431,7 +434,7 @@ public sealed class PrivacyLedgerFileTests
 
     private static long? Damaged(byte[] bytes) => (Read(bytes).Damage as PrivacyRefusal.LedgerDamaged)?.Sequence;
 
-    private static LedgerReading Read(byte[] bytes) => LedgerReading.Of(new MemoryStream(bytes));
+    private static LedgerContents Read(byte[] bytes) => LedgerContents.Of(new MemoryStream(bytes));
 
     // Returns the number of accepted charges for each job.
     private static Dictionary<string, long> Play(FaultyDisk disk, (string Job, int Round)[] script)

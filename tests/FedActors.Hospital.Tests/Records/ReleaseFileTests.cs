@@ -175,9 +175,9 @@ public sealed class ReleaseFileTests : IDisposable
             Record.Append(Vector(round));
     }
 
-    private List<LinkedLine<ReleaseEntry>> ReadAll()
+    private List<ChainedEntry<ReleaseEntry>> ReadAll()
     {
-        var lines = new List<LinkedLine<ReleaseEntry>>();
+        var lines = new List<ChainedEntry<ReleaseEntry>>();
         Record.Verify(lines.Add);
         return lines;
     }

@@ -54,7 +54,7 @@ public sealed class ClosedJobTests : IDisposable
 
         _hub.Ask(Victim, Closed with { Submission = _hub.Submission });
         Assert.That(OfferAgain(), Is.InstanceOf<Declined>());
-        _hub.Submission = _hub.Permit.Job.Signature;
+        _hub.Submission = _hub.Authorization.Job.Signature;
         Assert.That(OfferAgain(), Is.InstanceOf<Declined>());
     }
 
@@ -62,10 +62,10 @@ public sealed class ClosedJobTests : IDisposable
     public void The_hub_cannot_make_a_submission_of_its_own()
     {
         _hub.Ask(Victim, Closed);
-        var twin = Negate(_hub.Permit.Job.Signature);
-        Assert.That((_hub.Permit.Job with { Signature = twin }).IsGenuine(_hub.Study.Roster));
+        var twin = Negate(_hub.Authorization.Job.Signature);
+        Assert.That((_hub.Authorization.Job with { Signature = twin }).HasValidSignature(_hub.Study.Roster));
 
-        foreach (var forged in (Signature[])[twin, _hub.Study.Keys[Victim].Sign(_hub.Permit.Job.Hash)])
+        foreach (var forged in (Signature[])[twin, _hub.Study.Keys[Victim].Sign(_hub.Authorization.Job.Hash)])
         {
             _hub.Submission = forged;
             Assert.That(OfferAgain(), Is.InstanceOf<Declined>());
@@ -81,7 +81,7 @@ public sealed class ClosedJobTests : IDisposable
         _hub.Submission = SubmitAgain();
 
         Assert.That(OfferAgain(), Is.InstanceOf<Declined>());
-        Assert.That(_hub[0].Site.Store.Read(_hub.Next.Job, KeptFile.Vector), Is.Null);
+        Assert.That(_hub[0].Site.Store.Read(_hub.Next.Job, JobFileKind.Vector), Is.Null);
     }
 
     // A hub need not say that a job is closed.
@@ -90,7 +90,7 @@ public sealed class ClosedJobTests : IDisposable
     {
         for (var time = 0; time < 3; time++)
         {
-            _hub[0].Receive(isPause ? Closed with { IsPause = true } : new StudyProtocol.AnswersWanted(time, []));
+            _hub[0].Receive(isPause ? Closed with { IsPause = true } : new StudyProtocol.AnswersRequested(time, []));
             if (restarts)
                 _hub[0].Restart();
             Assert.That(OfferAgain(), Is.InstanceOf<Upload>());
@@ -108,7 +108,7 @@ public sealed class ClosedJobTests : IDisposable
         return new Signature([.. signature.Span[..Half], .. new byte[Half - digits.Length], .. digits]);
     }
 
-    private Signature SubmitAgain() => _hub.Permit.Job.SignedBy(_hub.Study.Researcher).Signature;
+    private Signature SubmitAgain() => _hub.Authorization.Job.SignedBy(_hub.Study.Researcher).Signature;
 
     private IWireMessage? OfferAgain()
     {

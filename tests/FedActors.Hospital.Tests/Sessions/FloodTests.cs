@@ -57,7 +57,7 @@ public sealed class FloodTests : IDisposable
     {
         _hub.RunRounds(3);
         var generation = _hub.Generation!.Generation;
-        var result = _hub.Ask<ResultProposed>(_hub.Ids[1], new ResultWanted(_hub.Next, generation)).Result;
+        var result = _hub.Ask<ResultProposed>(_hub.Ids[1], new ResultRequested(_hub.Next, generation)).Result;
         var length = result.Content.Length;
 
         var file = result.Content.WithoutBytes() with { Length = length + excess };
@@ -125,7 +125,8 @@ public sealed class FloodTests : IDisposable
         var id = sum.Offer.Id;
         var all = _hub.Ids;
         var generation = _hub.Generation!.Generation;
-        var hellos = all.Select((_, index) => _hub[index].Said.OfType<KeyProtocol.HelloSent>().Last().Hello);
+        var hellos =
+            all.Select((_, index) => _hub[index].Said.OfType<KeyProtocol.AnnouncementSent>().Last().Announcement);
         var result = new SealedResult(new(new byte[60]), HasFailed: false, Payload.Of(new(new byte[64])));
         return
         [
@@ -133,19 +134,19 @@ public sealed class FloodTests : IDisposable
             _hub.MakeOffer(isGuarded: false) with { Stage = OfferStage.Asks },
             new Sums(_hub.Next, 1, [sum]),
             new StartSent(id, Payload.Empty),
-            new ModelWanted(id, generation),
+            new ModelRequested(id, generation),
             new Inbox(id, all, [new(new byte[92])]),
             new Survivors(id, all),
             new UnmaskRequest(id, [new(id, all[0], default)]),
-            _hub.WantHello(),
+            _hub.WantAnnouncement(),
             new KeyProtocol.Members(id, [.. hellos]),
-            new KeyProtocol.AllKeys(id, generation, _hub.Generation.Parcels),
+            new KeyProtocol.AllKeys(id, generation, _hub.Generation.Envelopes),
             new ResultOffered(id, generation, result),
-            new ReleaseWanted(id, default, [], WithModel: true),
+            new ReleaseRequested(id, default, [], WithModel: true),
             new AttemptClosed(id),
-            new StudyProtocol.JobRelayed(_hub.Permit.Job),
-            new StudyProtocol.StudyRelayed(_hub.Permit.Study),
-            new StudyProtocol.AnswersWanted(2, [_hub.Permit.Job.Hash]),
+            new StudyProtocol.JobRelayed(_hub.Authorization.Job),
+            new StudyProtocol.StudyRelayed(_hub.Authorization.Study),
+            new StudyProtocol.AnswersRequested(2, [_hub.Authorization.Job.Hash]),
             new WitnessProtocol.LedgersAsked(all),
         ];
     }

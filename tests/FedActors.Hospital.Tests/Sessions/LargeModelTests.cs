@@ -80,7 +80,7 @@ public sealed class LargeModelTests : IDisposable
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
         var answer = hospital.Receive(offered)[^1];
-        if (answer is SumsWanted wanted)
+        if (answer is SumsRequested wanted)
         {
             var sum = _hub.Sums[^1];
             hospital.Receive(new Sums(wanted.Id, wanted.Round, [sum.With(sum.Vector.Words.WithoutBytes())]));
@@ -102,16 +102,17 @@ public sealed class LargeModelTests : IDisposable
     {
         public int Patients => MadeUpData.PatientsEach;
 
-        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
             new(new Readiness(null, Patients));
 
-        public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+        public ValueTask<TrainingResult> TrainAsync(
+            TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
         {
             update.Span.Clear();
             return new(new TrainingResult(Patients, Loss: 1));
         }
 
-        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
             throw new NotSupportedException("The job does not evaluate.");
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;

@@ -198,7 +198,7 @@ public sealed class OfferTests
     {
         using var hub = new PlayedHub(Plans.Small());
 
-        var answer = hub.Ask<Declined>(hub.Ids[0], hub.WantHello() with { Job = Digest.Of("another plan"u8) });
+        var answer = hub.Ask<Declined>(hub.Ids[0], hub.WantAnnouncement() with { Job = Digest.Of("another plan"u8) });
 
         Assert.That(answer.Number, Is.EqualTo(JobFaults.OfferNotSigned));
     }

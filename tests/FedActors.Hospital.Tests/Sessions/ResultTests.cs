@@ -38,8 +38,9 @@ public sealed class ResultTests : IDisposable
 
         using var key = released.Boxes.Single().Open(_hub.Study.Reader)!;
         var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, result.Content.Bytes))!;
-        var claim = outcome.Claim(_hub.Permit.Study, _hub.Permit.Job);
-        Assert.That(verdicts.Select(verdict => verdict.Open(key)!.IsGenuine(claim, _hub.Study.Roster)), Is.All.True);
+        var claim = outcome.Claim(_hub.Authorization.Study, _hub.Authorization.Job);
+        Assert.That(
+            verdicts.Select(verdict => verdict.Open(key)!.HasValidSignature(claim, _hub.Study.Roster)), Is.All.True);
         Assert.That($"{Digest.Of(ResultPart.Model.Decrypt(key, released.Model.Bytes))}",
             Is.EqualTo(JobResult.Parse(outcome.Result).WeightsSha256));
         Assert.That(_hub[4].Releases.Entries[^1].Note, Does.Contain($"{claim.Result}"));
@@ -51,7 +52,7 @@ public sealed class ResultTests : IDisposable
         _hub.RunRounds(Rounds);
         var jobKey = _hub.StealKey(4, _hub.Generation!.KeyId);
         var honest = Propose();
-        var history = _hub.Sums.Aggregate(_hub.Permit.Job.Job.Hash, JobHistory.Extend);
+        var history = _hub.Sums.Aggregate(_hub.Authorization.Job.Job.Hash, JobHistory.Extend);
         using var key = honest.Unwrap(jobKey, history)!;
         var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, honest.Content.Bytes))!;
         outcome = changesModel
@@ -197,11 +198,12 @@ public sealed class ResultTests : IDisposable
     {
         _hub.RunRounds(2);
 
-        var letter = _hub[0].Said.OfType<Reported>().Single().Letter;
+        var letter = _hub[0].Said.OfType<Reported>().Single().Progress;
 
         using var key = letter.Boxes.Single().Open(_hub.Study.Reader)!;
-        var text = letter.Read(key, _hub.Permit.Job.Hash, (_, _) => true);
-        Assert.That(JobNews.Parse(text)!.Rounds.Single().TotalWeight, Is.EqualTo(5 * MadeUpData.PatientsEach));
+        var text = letter.Read(key, _hub.Authorization.Job.Hash, (_, _) => true);
+        Assert.That(
+            JobProgressReport.Parse(text)!.Rounds.Single().TotalWeight, Is.EqualTo(5 * MadeUpData.PatientsEach));
         Assert.That(_hub[1].Said, Has.None.InstanceOf<Reported>());
     }
 
@@ -236,18 +238,18 @@ public sealed class ResultTests : IDisposable
 
         _hub.Ask(Ids[0], new JobClosed(_hub.Next, IsFinal: true));
 
-        Assert.That(_hub[0].Site.Store.Read(_hub.Next.Job, KeptFile.Keys), Is.Null);
+        Assert.That(_hub[0].Site.Store.Read(_hub.Next.Job, JobFileKind.Keys), Is.Null);
         _hub.Ask<Released>(Ids[0], wanted);
     }
 
     private SealedResult Propose(HospitalId? by = null) =>
-        _hub.Ask<ResultProposed>(by ?? Ids[0], new ResultWanted(_hub.Next, _hub.Generation!.Generation)).Result;
+        _hub.Ask<ResultProposed>(by ?? Ids[0], new ResultRequested(_hub.Next, _hub.Generation!.Generation)).Result;
 
     private ImmutableArray<SealedVerdict> Sign(SealedResult result, ImmutableArray<HospitalId> signers) =>
         [.. signers.Select(
             id => _hub.Ask<ResultAnswered>(
                 id, new ResultOffered(_hub.Next, _hub.Generation!.Generation, result)).Verdict)];
 
-    private ReleaseWanted WantRelease(SealedResult result, ImmutableArray<SealedVerdict> verdicts) =>
+    private ReleaseRequested WantRelease(SealedResult result, ImmutableArray<SealedVerdict> verdicts) =>
         new(_hub.Next, result.Name(), verdicts, WithModel: true);
 }

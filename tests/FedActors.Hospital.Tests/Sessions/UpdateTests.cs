@@ -137,15 +137,16 @@ public sealed class UpdateTests : IDisposable
     }
 
     // The forger needs the state. It follows the job as every hospital does, and plays all hospitals of the offer.
-    private SealedSum Forge(Offer offer, SecretKey key)
+    private SealedSum Forge(RoundOffer offer, SecretKey key)
     {
-        var opened = AnalysisRun.Open(_hub.Permit.Job.Job, Plans.OnlyTraining);
+        var opened = AnalysisRun.Open(_hub.Authorization.Job.Job, Plans.OnlyTraining);
         var history = JobHistory.Begin(opened, GlobalModel.None, _hub.Ids.Length);
         var first = _hub.Sums[0];
-        history = history.Update(first, new Seal(key, first.Offer, history.Describe(history.Plan(Ids))).Open(first))!;
+        history =
+            history.Update(first, new SumCipher(key, first.Offer, history.Describe(history.Plan(Ids))).Open(first))!;
         var round = history.Plan(Ids);
-        var vector = new byte[round.Code.Bytes];
-        round.Code.Encode(new double[round.Code.Values], weight: 12, vector);
+        var vector = new byte[round.Encoding.Bytes];
+        round.Encoding.Encode(new double[round.Encoding.Values], weight: 12, vector);
         return SumForger.Forge(key, offer, history.Describe(round), vector);
     }
 }

@@ -30,9 +30,9 @@ public sealed class MembersHistoryTests
         var known = Sign(Enrol(_copy, "rita", "rita-2"));
         var next = Sign(_copy.Record(known));
 
-        Assert.That(MembersHistory.Compare(known, next), Is.EqualTo(Kinship.Later));
-        Assert.That(MembersHistory.Compare(known, next with { Revoked = [] }), Is.EqualTo(Kinship.Fork));
-        Assert.That(MembersHistory.Compare(known, next with { Members = [] }), Is.EqualTo(Kinship.Fork));
+        Assert.That(MembersHistory.Compare(known, next), Is.EqualTo(MembersFileRelation.Later));
+        Assert.That(MembersHistory.Compare(known, next with { Revoked = [] }), Is.EqualTo(MembersFileRelation.Fork));
+        Assert.That(MembersHistory.Compare(known, next with { Members = [] }), Is.EqualTo(MembersFileRelation.Fork));
     }
 
     [Test]
@@ -128,7 +128,8 @@ public sealed class MembersHistoryTests
 
         var last = Sign(members.Aggregate(office, (state, member) => state.CatchUp(member.File, Tick())));
 
-        Assert.That(members.Select(member => member.Offer(last, seed)), Is.All.EqualTo(Kinship.Later), $"seed {seed}");
+        Assert.That(members.Select(member => member.Offer(last, seed)), Is.All.EqualTo(MembersFileRelation.Later),
+            $"seed {seed}");
         Assert.That(ListKeys(last), Is.Unique, $"seed {seed}");
         Assert.That(last.Members.Select(member => member.Name), Is.Unique, $"seed {seed}");
     }
@@ -172,10 +173,10 @@ public sealed class MembersHistoryTests
 
         public MembersList File { get; private set; } = first;
 
-        public Kinship Offer(MembersList offered, int seed)
+        public MembersFileRelation Offer(MembersList offered, int seed)
         {
             var kinship = MembersHistory.Compare(File, offered);
-            if (kinship != Kinship.Later)
+            if (kinship != MembersFileRelation.Later)
                 return kinship;
             _ended.UnionWith(ListKeys(File).Except(ListKeys(offered)).Concat(offered.ListRevokedKeys()));
             Assert.That(ListKeys(offered).Intersect(_ended), Is.Empty, $"seed {seed}");

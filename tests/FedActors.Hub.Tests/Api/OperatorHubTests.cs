@@ -97,7 +97,7 @@ public sealed class OperatorHubTests : ActorTest
     {
         public Scheduler(SchedulerProtocol.View view)
         {
-            Receive<SchedulerProtocol.ViewWanted>(_ => Sender.Tell(view));
+            Receive<SchedulerProtocol.ViewRequested>(_ => Sender.Tell(view));
             Receive<SchedulerProtocol.Submit>(
                 _ => Sender.Tell(new SchedulerProtocol.CommandAccepted("small", WasNew: true)));
         }

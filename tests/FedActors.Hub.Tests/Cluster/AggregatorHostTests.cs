@@ -33,14 +33,14 @@ public sealed class AggregatorHostTests : ActorTest
     {
         _caller.Send(_host, Attach(Call(), _hub.Key));
 
-        Assert.That(_caller.ExpectMsg<SessionProtocol.Pulse>().Heard, Is.EqualTo(1));
+        Assert.That(_caller.ExpectMsg<SessionProtocol.Heartbeat>().Heard, Is.EqualTo(1));
         Assert.That(_caller.LastSender.Path.Parent, Is.EqualTo(_host.Path));
     }
 
     [Test]
     public void A_request_signed_with_another_key_is_ignored()
     {
-        using var hospital = SiteKey.Create(SecureRandomSource.Instance);
+        using var hospital = SigningKey.Create(SecureRandomSource.Instance);
         _caller.Send(_host, Attach(Call(), hospital));
 
         ExpectNothing();
@@ -51,7 +51,7 @@ public sealed class AggregatorHostTests : ActorTest
     {
         var attach = Attach(Call(), _hub.Key);
         _caller.Send(_host, attach);
-        _caller.ExpectMsg<SessionProtocol.Pulse>();
+        _caller.ExpectMsg<SessionProtocol.Heartbeat>();
         var other = CreateTestProbe();
 
         other.Send(_host, attach);
@@ -75,7 +75,7 @@ public sealed class AggregatorHostTests : ActorTest
     public void A_session_that_does_not_begin_with_its_nonce_does_not_begin()
     {
         var end = EndOf(Call(), _hub.Key);
-        var message = new AggregationProtocol.SumWanted(new("job", 1, 1), Group: 0);
+        var message = new AggregationProtocol.SumRequested(new("job", 1, 1), Group: 0);
         _caller.Send(_host, end.Seal(0, ControlSerializer.Manifest, ControlSerializer.Write(message)).Single());
 
         ExpectNothing();
@@ -86,14 +86,14 @@ public sealed class AggregatorHostTests : ActorTest
     {
         var end = EndOf(Call(), _hub.Key);
         _caller.Send(_host, WireSerializer.Seal(end, 0, new SessionProtocol.Attach(Nonce)).Single());
-        _caller.ExpectMsg<SessionProtocol.Pulse>();
+        _caller.ExpectMsg<SessionProtocol.Heartbeat>();
         var seat = _caller.LastSender;
 
         foreach (var piece in HostilePayloads.All.SelectMany(
             payload => end.Seal(0, ControlSerializer.Manifest, payload)))
             _caller.Send(seat, piece);
 
-        _caller.FishForMessage<SessionProtocol.Pulse>(pulse => pulse.Heard == end.Sent);
+        _caller.FishForMessage<SessionProtocol.Heartbeat>(heartbeat => heartbeat.Heard == end.Sent);
         Assert.That(HostilePayloads.Gadget.Effects, Is.Zero);
     }
 
@@ -130,10 +130,10 @@ public sealed class AggregatorHostTests : ActorTest
         _caller.ExpectNoMsg(TimeSpan.FromMilliseconds(20));
     }
 
-    private static SessionEndpoint EndOf(Digest session, SiteKey key) =>
+    private static SessionEndpoint EndOf(Digest session, SigningKey key) =>
         new(session, AggregatorHost.LineName, isHospital: true, key, key.Public, 1 << 20);
 
-    private static SessionProtocol.Envelope Attach(Digest session, SiteKey key)
+    private static SessionProtocol.Envelope Attach(Digest session, SigningKey key)
     {
         var attach = new SessionProtocol.Attach(Nonce);
         return EndOf(session, key).Seal(0, WireSerializer.ManifestOf(attach), WireSerializer.Write(attach)).Single();

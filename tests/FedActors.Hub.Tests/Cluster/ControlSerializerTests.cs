@@ -92,6 +92,6 @@ public sealed class ControlSerializerTests
     [Test]
     public void Control_messages_from_a_hospital_are_refused() =>
         Assert.That(() => WireSerializer.Read(
-            ControlSerializer.Manifest, ControlSerializer.Write(new SumWanted(Round, Group: 0))),
+            ControlSerializer.Manifest, ControlSerializer.Write(new SumRequested(Round, Group: 0))),
             Throws.InstanceOf<SerializationException>());
 }

@@ -20,7 +20,7 @@ public static class HostilePayloads
         yield return new TestCaseData(AsAnAttacker(new FileInfo("file"))).SetArgDisplayNames("a file");
         yield return new TestCaseData(AsAnAttacker(typeof(FileInfo))).SetArgDisplayNames("a type");
         yield return new TestCaseData(AsAnAttacker(new List<object> { new Gadget() })).SetArgDisplayNames("a list");
-        yield return new TestCaseData(AsAnAttacker(new SumWanted[] { new(Round, 0) }))
+        yield return new TestCaseData(AsAnAttacker(new SumRequested[] { new(Round, 0) }))
             .SetArgDisplayNames("an array");
         yield return new TestCaseData(AsAnAttacker(Round)).SetArgDisplayNames("part of a message");
         yield return new TestCaseData(AsAnAttacker("text")).SetArgDisplayNames("a text");
@@ -33,15 +33,15 @@ public static class HostilePayloads
         yield return new TestCaseData((byte[])
             [.. AsAnAttacker(new SumRefused(Round, JobFaults.TooFewHospitals, "x"))[..^2], 255, 0, 0, 0, 64, 1])
             .SetArgDisplayNames("a fake length of a text");
-        yield return new TestCaseData((byte[])[.. AsAnAttacker(new SumWanted(Round, 0)), 0])
+        yield return new TestCaseData((byte[])[.. AsAnAttacker(new SumRequested(Round, 0)), 0])
             .SetArgDisplayNames("a message and more");
         yield return new TestCaseData(Array.Empty<byte>()).SetArgDisplayNames("nothing");
-        yield return new TestCaseData(AsAnAttacker(new SumWanted(Round, 0))[..^3]).SetArgDisplayNames("cut short");
+        yield return new TestCaseData(AsAnAttacker(new SumRequested(Round, 0))[..^3]).SetArgDisplayNames("cut short");
         // These messages hold invalid values.
-        yield return new TestCaseData(AsAnAttacker(new SumWanted(null!, 0))).SetArgDisplayNames("no round");
-        yield return new TestCaseData(AsAnAttacker(new SumWanted(Round with { Round = 0 }, 0)))
+        yield return new TestCaseData(AsAnAttacker(new SumRequested(null!, 0))).SetArgDisplayNames("no round");
+        yield return new TestCaseData(AsAnAttacker(new SumRequested(Round with { Round = 0 }, 0)))
             .SetArgDisplayNames("round 0");
-        yield return new TestCaseData(AsAnAttacker(new SumWanted(Round, -1))).SetArgDisplayNames("no group");
+        yield return new TestCaseData(AsAnAttacker(new SumRequested(Round, -1))).SetArgDisplayNames("no group");
         yield return new TestCaseData(AsAnAttacker(new SumRefused(Round, JobFaults.TooFewHospitals, null!)))
             .SetArgDisplayNames("no reason");
         yield return new TestCaseData(AsAnAttacker(new SumRefused(Round, default, ""))).SetArgDisplayNames("no number");

@@ -12,7 +12,7 @@ public sealed class LeaderMachineTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly Peer Singleton = new Peer.Child("singleton"), Operator = new Peer.Child("operator");
-    private static readonly SchedulerProtocol.ViewWanted Request = new();
+    private static readonly SchedulerProtocol.ViewRequested Request = new();
 
     private readonly LeaderMachine _machine = new(Timeout);
 

@@ -33,14 +33,14 @@ public sealed class GatewayMachineTests : IDisposable
         BeginSession();
     }
 
-    private static SiteKey Key => Members.Keys[Berlin];
+    private static SigningKey Key => Members.Keys[Berlin];
 
     public void Dispose() => _machine.Dispose();
 
     [Test]
     public void A_message_is_repeated_until_the_hospital_confirms_it()
     {
-        Handle(new Say(Berlin, Closing(1)), Asker);
+        Handle(new SendToHospital(Berlin, Closing(1)), Asker);
 
         Assert.That(ListRounds(Handle(WantMail(heard: 0))), Is.EqualTo((int[])[1]));
         Assert.That(ListRounds(Handle(WantMail(heard: 0))), Is.EqualTo((int[])[1]));
@@ -50,8 +50,8 @@ public sealed class GatewayMachineTests : IDisposable
     [Test]
     public void A_new_session_gets_the_last_message_of_each_actor_that_still_lives([Values] bool lives)
     {
-        Handle(new Say(Berlin, Closing(1)), Asker);
-        Handle(new Say(Berlin, Closing(2)), Asker);
+        Handle(new SendToHospital(Berlin, Closing(1)), Asker);
+        Handle(new SendToHospital(Berlin, Closing(2)), Asker);
         Handle(WantMail(heard: 0));
         Handle(WantMail(heard: 2));
         if (!lives)
@@ -91,9 +91,10 @@ public sealed class GatewayMachineTests : IDisposable
     public void A_large_payload_is_offered_as_a_file_before_its_message_leaves_without_it()
     {
         Handle(WantMail(heard: 0));
-        var model = Payload.Of(ByteString.Own(new byte[Payload.MostSmall + 1]));
+        var model = Payload.Of(ByteString.Own(new byte[Payload.MaxSmall + 1]));
 
-        var effects = Handle(new Say(Berlin, new RoundProtocol.StartSent(new RoundId("job", 1, 1), model)), Asker);
+        var effects =
+            Handle(new SendToHospital(Berlin, new RoundProtocol.StartSent(new RoundId("job", 1, 1), model)), Asker);
 
         Assert.That(((OfferFile)effects[^2]).Message.GetPayload().IsInMemory);
         Assert.That(((Mail)ListSent(effects).Single()).Messages.Single().Bytes.Length, Is.LessThan(200));
@@ -105,8 +106,8 @@ public sealed class GatewayMachineTests : IDisposable
         ImmutableArray<HospitalId> survivors = [Berlin];
         for (var copy = 0; copy < 3; copy++)
         {
-            Handle(new Say(Berlin, new RoundProtocol.Survivors(new RoundId("job", 1, 1), survivors)), Asker);
-            Handle(new Say(Berlin, Closing(round: 1 + copy)), Asker);
+            Handle(new SendToHospital(Berlin, new RoundProtocol.Survivors(new RoundId("job", 1, 1), survivors)), Asker);
+            Handle(new SendToHospital(Berlin, Closing(round: 1 + copy)), Asker);
         }
 
         var pieces = ((Mail)ListSent(Handle(WantMail(heard: 0))).Single()).Messages;
@@ -120,9 +121,10 @@ public sealed class GatewayMachineTests : IDisposable
     [Test]
     public void Only_the_upload_of_a_direct_attempt_is_added_as_it_arrives([Values] bool isGuarded)
     {
-        var offer = new Offer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);
-        Handle(new Say(Berlin, new RoundProtocol.Offered(offer, OfferStage.Usual)), Asker);
-        var vector = MadeUpHub.Fill(1, 2 * Payload.MostSmall);
+        var offer =
+            new RoundOffer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);
+        Handle(new SendToHospital(Berlin, new RoundProtocol.Offered(offer, OfferStage.Usual)), Asker);
+        var vector = MadeUpHub.Fill(1, 2 * Payload.MaxSmall);
         var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector).NamePieces();
         var named = upload.With(upload.Vector.Words.WithoutBytes());
 
@@ -136,7 +138,7 @@ public sealed class GatewayMachineTests : IDisposable
     [Test]
     public void A_piece_that_causes_an_exception_does_not_lose_the_answers_before_it()
     {
-        Handle(new Say(Berlin, Closing(1)), Asker);
+        Handle(new SendToHospital(Berlin, Closing(1)), Asker);
         var answer = new RoundProtocol.Ready(new RoundId("job", 1, 1), Berlin);
         var good = WireSerializer.Seal(_berlin, 1, answer).Single();
 
@@ -163,9 +165,9 @@ public sealed class GatewayMachineTests : IDisposable
         Handle(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(nonce))]));
     }
 
-    private MailWanted WantMail(long heard)
+    private MailRequested WantMail(long heard)
     {
-        var wanted = new MailWanted(Berlin, _berlin.Session, heard, TimeSpan.FromSeconds(15));
+        var wanted = new MailRequested(Berlin, _berlin.Session, heard, TimeSpan.FromSeconds(15));
         return wanted with { Signature = Key.Sign(wanted.Statement()) };
     }
 

@@ -10,7 +10,7 @@ namespace FedActors.Hub.Tests.Gateway;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class HospitalFilesTests
 {
-    private const int Bytes = 2 * Payload.MostSmall;
+    private const int Bytes = 2 * Payload.MaxSmall;
 
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
 

@@ -20,7 +20,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     private RemoteHospitals _hospitals = null!;
     private SessionEndpoint _berlin = null!;
 
-    private static SiteKey Key => Members.Keys[Berlin];
+    private static SigningKey Key => Members.Keys[Berlin];
 
     [SetUp]
     public void AttachBerlin()
@@ -32,15 +32,15 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         var challenge = Ask<Challenge>(new SessionHello(Berlin, default) { Version = "1.0" });
         var session = SessionOf(Berlin, default, challenge.HubNonce);
         _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, PieceBytes);
-        Ask<Heard>(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(default))]));
+        Ask<Acknowledged>(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(default))]));
     }
 
     [Test]
     public void A_question_with_an_impossible_time_to_wait_is_answered(
         [Values(long.MinValue, long.MaxValue)] long ticks)
     {
-        _gateway.Tell(new GatewayMachine.Say(Berlin, new WitnessProtocol.LedgersAsked([])), TestActor);
-        var wanted = new MailWanted(Berlin, _berlin.Session, 0, TimeSpan.FromTicks(ticks));
+        _gateway.Tell(new GatewayMachine.SendToHospital(Berlin, new WitnessProtocol.LedgersAsked([])), TestActor);
+        var wanted = new MailRequested(Berlin, _berlin.Session, 0, TimeSpan.FromTicks(ticks));
 
         var mail = Ask<Mail>(wanted with { Signature = Key.Sign(wanted.Statement()) });
 
@@ -61,12 +61,12 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     {
         const int Count = GatewayMachine.PiecesAtOnce + 3;
         var asker = CreateTestProbe();
-        _gateway.Tell(new GatewayMachine.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
+        _gateway.Tell(new GatewayMachine.SendToHospital(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
         var answers = Enumerable.Range(1, Count).Select(i => new RoundProtocol.Ready(new("job", i, 1), Berlin));
         var pieces = answers.SelectMany(answer => WireSerializer.Seal(_berlin, 1, answer)).ToArray();
 
-        var heard = Ask<Heard>(new Posted(Berlin, [.. pieces])).Number;
-        Ask<Heard>(new Posted(Berlin, [.. pieces.Where(piece => piece.Number > heard)]));
+        var heard = Ask<Acknowledged>(new Posted(Berlin, [.. pieces])).Number;
+        Ask<Acknowledged>(new Posted(Berlin, [.. pieces.Where(piece => piece.Number > heard)]));
 
         Assert.That(heard, Is.EqualTo(1 + GatewayMachine.PiecesAtOnce));
         Assert.That(asker.ReceiveN(Count), Is.EqualTo(answers));
@@ -79,7 +79,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
         for (var i = 0; i < 3; i++)
-            Ask<Heard>(new Posted(Berlin, [.. _berlin.Seal(0, $"\nforged\e[2J{new string('a', 50_000)}", [])]));
+            Ask<Acknowledged>(new Posted(Berlin, [.. _berlin.Seal(0, $"\nforged\e[2J{new string('a', 50_000)}", [])]));
 
         Assert.That($"{warnings.ExpectMsg<Warning>().Message}", Does.Contain(" forged [2J").And.Length.LessThan(3000));
         warnings.ExpectNoMsg(TimeSpan.Zero);
@@ -88,7 +88,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void An_exception_during_a_message_of_the_hub_does_not_shut_out_the_hospitals()
     {
-        _gateway.Tell(new MembersWatch.Changed(null!));
+        _gateway.Tell(new MembersFileWatcher.Changed(null!));
 
         Ask<Challenge>(new SessionHello(Paris, default));
     }
@@ -97,12 +97,12 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     public void A_hospital_reaches_only_an_actor_that_asked_it()
     {
         var asker = CreateTestProbe();
-        void Answer(int round) => Ask<Heard>(new Posted(Berlin,
+        void Answer(int round) => Ask<Acknowledged>(new Posted(Berlin,
             [.. WireSerializer.Seal(_berlin, 1, new RoundProtocol.Ready(new("job", round, 1), Berlin))]));
 
-        _gateway.Tell(new GatewayMachine.Say(Paris, new WitnessProtocol.LedgersAsked([])), asker);
+        _gateway.Tell(new GatewayMachine.SendToHospital(Paris, new WitnessProtocol.LedgersAsked([])), asker);
         Answer(1);
-        _gateway.Tell(new GatewayMachine.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
+        _gateway.Tell(new GatewayMachine.SendToHospital(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
         // The open round may still wait for a hospital that an operator has just suspended.
         _hospitals.Suspend([Berlin]);
         Answer(2);
@@ -126,7 +126,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void A_hospitals_version_brings_no_control_character_to_the_operator()
     {
-        _hospitals.HearVersion(Paris, "1.0\e[2J");
+        _hospitals.RecordVersion(Paris, "1.0\e[2J");
 
         Assert.That(_hospitals.VersionOf(Paris), Is.EqualTo("?"));
     }

@@ -17,7 +17,7 @@ public sealed class RemoteHospitalsTests
     public void A_disconnected_hospital_is_away_at_once_and_gone_after_the_timeout()
     {
         var hospitals = new RemoteHospitals(() => Members, Timeout, _clock);
-        hospitals.Hear(Berlin);
+        hospitals.Receive(Berlin);
         Assert.That(hospitals.ExplainAbsence(Berlin), Is.Null);
 
         hospitals.Lose(Berlin);
@@ -25,7 +25,7 @@ public sealed class RemoteHospitalsTests
 
         _clock.Advance(Timeout + TimeSpan.FromSeconds(1));
         Assert.That(hospitals.IsGone(Berlin), Is.True);
-        hospitals.Hear(Berlin);
+        hospitals.Receive(Berlin);
         Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(((string?)null, false)));
     }
 
@@ -34,7 +34,7 @@ public sealed class RemoteHospitalsTests
     {
         var members = Members;
         var hospitals = new RemoteHospitals(() => members, Timeout, _clock);
-        hospitals.Hear(Berlin);
+        hospitals.Receive(Berlin);
 
         members = Members.Remove(Berlin);
 
@@ -46,12 +46,12 @@ public sealed class RemoteHospitalsTests
     public void A_hospital_with_a_new_key_is_gone_until_it_connects_with_this_key()
     {
         var hospitals = new RemoteHospitals(() => Members, Timeout, _clock);
-        hospitals.Hear(Berlin);
+        hospitals.Receive(Berlin);
 
         hospitals.Forget(Berlin);
 
         Assert.That((hospitals.IsGone(Berlin), hospitals.LastHeard(Berlin)), Is.EqualTo((true, (DateTimeOffset?)null)));
-        hospitals.Hear(Berlin);
+        hospitals.Receive(Berlin);
         Assert.That(hospitals.IsGone(Berlin), Is.False);
     }
 }

@@ -96,7 +96,7 @@ public sealed class FederationStateTests
                 Words = new Payload.Plain(100 * Megabyte, default, Digest.Of([(byte)round])),
             };
             int[] stored = [round - 1, round - 2, Math.Min(round - 1, lastStored)];
-            state = MadeUpHub.Replay(state, MadeUpHub.RunRound(state, vector, stored, mostBytes: 1000 * Megabyte));
+            state = MadeUpHub.Replay(state, MadeUpHub.RunRound(state, vector, stored, maxBytes: 1000 * Megabyte));
         }
 
         Assert.That(state.ListKeptSums(), Has.Length.EqualTo(kept));

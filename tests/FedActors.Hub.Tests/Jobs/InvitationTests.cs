@@ -76,7 +76,7 @@ public sealed class InvitationTests
     }
 
     private static Invitation Ask(ParticipationRules rules, string away, int round = 1) => Invitation.Invite(
-        new Quorum(rules, Noise: null), new Lottery(Seed: 7, round), Members,
+        new Quorum(rules, Noise: null), new HospitalSampler(Seed: 7, round), Members,
         hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
 
     private static Invitation.Complete Ready(Invitation invitation) => (Invitation.Complete)invitation;

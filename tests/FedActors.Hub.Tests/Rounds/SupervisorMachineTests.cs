@@ -64,7 +64,7 @@ public sealed class SupervisorMachineTests : IDisposable
         foreach (var id in Ids[1..])
             Handle(CreateUpload(id));
 
-        Handle(hasOtherView ? CreateUpload(Ids[0]) with { View = Digest.Of([1]) } : new RollCall.Due());
+        Handle(hasOtherView ? CreateUpload(Ids[0]) with { View = Digest.Of([1]) } : new PendingHospitals.Due());
 
         Assert.That(Failure.Number, Is.EqualTo(HubFaults.DirectAttemptLost));
         Assert.That(Failure.Dropped.Single().Hospital, Is.EqualTo(Ids[0]));
@@ -104,7 +104,7 @@ public sealed class SupervisorMachineTests : IDisposable
     [TestCase("is gone")]
     [TestCase("is silent")]
     [TestCase("deals nonsense")]
-    public void A_guarded_attempt_goes_on_without_a_hospital_that(string trouble)
+    public void A_guarded_attempt_goes_on_without_a_hospital_that(string problem)
     {
         Open(isGuarded: true);
         _hospitals.Gone.Add(Ids[0]);
@@ -112,12 +112,12 @@ public sealed class SupervisorMachineTests : IDisposable
             Handle(CreateDeal(id));
         Assert.That(Inboxes, Is.Empty);
 
-        Handle(trouble switch
+        Handle(problem switch
         {
             "declines" => new Declined(Id, Ids[0], DropReason.Refused, $"No.\n\e[2J{new string('x', 9000)}"),
             "is unreachable" => new Signal.Undelivered(Ids[0], new AttemptClosed(Id)),
-            "is gone" => new RollCall.Look(),
-            "is silent" => new RollCall.Due(),
+            "is gone" => new PendingHospitals.Tick(),
+            "is silent" => new PendingHospitals.Due(),
             _ => CreateDeal(Ids[0]) with { Envelopes = [] },
         });
 
@@ -133,7 +133,7 @@ public sealed class SupervisorMachineTests : IDisposable
         foreach (var id in Ids[2..])
             Handle(CreateDeal(id));
 
-        Handle(new RollCall.Due());
+        Handle(new PendingHospitals.Due());
 
         Assert.That(Failure.Number, Is.EqualTo(JobFaults.TooFewHospitals));
         Assert.That(Failure.Reason, Does.Contain("h1, h2"));
@@ -162,7 +162,7 @@ public sealed class SupervisorMachineTests : IDisposable
     {
         Open(isGuarded: false);
 
-        Handle(CreateUpload(Ids[0]) with { Vector = MadeUpHub.Fill(1, isLarge ? 2 * Payload.MostSmall : 8) });
+        Handle(CreateUpload(Ids[0]) with { Vector = MadeUpHub.Fill(1, isLarge ? 2 * Payload.MaxSmall : 8) });
 
         Assert.That(_effects.OfType<StartAggregator>().Single().MayBeRemote, Is.EqualTo(!isLarge));
     }
@@ -180,9 +180,9 @@ public sealed class SupervisorMachineTests : IDisposable
 
     private void Open(bool isGuarded, ImmutableArray<HospitalId>? previous = null)
     {
-        var offer = new Offer(Id, Generation: default, KeyId: default, Serial: 2, isGuarded, Ids, Ids);
+        var offer = new RoundOffer(Id, Generation: default, KeyId: default, Serial: 2, isGuarded, Ids, Ids);
         var order = new SupervisionProtocol.BeginRound(
-            new Offered(offer, OfferStage.Usual), _study.Permit.Job, Absent: []);
+            new Offered(offer, OfferStage.Usual), _study.Authorization.Job, Absent: []);
         Handle(order with { Previous = previous ?? Ids });
     }
 

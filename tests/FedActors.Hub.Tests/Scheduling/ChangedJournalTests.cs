@@ -82,7 +82,7 @@ public sealed class ChangedJournalTests
     private static async Task<string> ReasonsAsync(StateDatabase database, params string[] more)
     {
         var system = ActorSystem.Create("hub", database.PersistenceConfig().WithFallback(HubJournal.Config)
-            .WithFallback(Reference.Config));
+            .WithFallback(ReferenceConfig.Config));
         try
         {
             system.EventStream.SetLogLevel(LogLevel.ErrorLevel);
@@ -100,7 +100,7 @@ public sealed class ChangedJournalTests
             // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
                 .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Timeout);
-            failure.Send(scheduler, new SchedulerProtocol.ViewWanted());
+            failure.Send(scheduler, new SchedulerProtocol.ViewRequested());
             var answer = failure.ReceiveWhere(said => said is SchedulerProtocol.View || IsFault(said), Timeout);
             return answer is SchedulerProtocol.View view
                 ? string.Join(", ", view.Hospitals.Select(hospital => hospital.Suspended).OfType<string>())

@@ -156,10 +156,10 @@ public class InterimTestTests
         };
     }
 
-    [TestCase(KeptModel.Last, 15, ExpectedResult = "5 10")]
-    [TestCase(KeptModel.Best, 15, ExpectedResult = "0 5 10 15")]
-    [TestCase(KeptModel.Best, 12, ExpectedResult = "0 5 10 12")]
-    public string Only_a_job_that_chooses_its_model_tests_the_first_and_the_last_one(KeptModel keep, int rounds)
+    [TestCase(ModelChoice.Last, 15, ExpectedResult = "5 10")]
+    [TestCase(ModelChoice.Best, 15, ExpectedResult = "0 5 10 15")]
+    [TestCase(ModelChoice.Best, 12, ExpectedResult = "0 5 10 12")]
+    public string Only_a_job_that_chooses_its_model_tests_the_first_and_the_last_one(ModelChoice keep, int rounds)
     {
         var plan = Plan() with { Evaluation = new EvaluationPlan { Keep = keep } };
         plan = plan with { Training = plan.Training with { Rounds = rounds } };
@@ -167,7 +167,7 @@ public class InterimTestTests
     }
 
     [Test]
-    public void An_update_contains_no_counts() => Assert.That(TrainingCode.Choose(Plan(), 5).Counts, Is.Zero);
+    public void An_update_contains_no_counts() => Assert.That(TrainingEncoding.Choose(Plan(), 5).Counts, Is.Zero);
 
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
@@ -216,7 +216,7 @@ public class InterimTestTests
         {
             var answer = new double[test.Length];
             test.Count(predictions, answer);
-            Assert.That(answer.All(number => double.IsInteger(number) && number is >= 0 and <= SumStep.LargestNumber));
+            Assert.That(answer.All(number => double.IsInteger(number) && number is >= 0 and <= SumStep.MaxNumber));
             totals = [.. totals.Zip(answer, (total, number) => total + number)];
         }
         return test.Read(totals, hospitals.Length);

@@ -19,7 +19,8 @@ internal static class MadeUpModel
     private static readonly PlainInput[] Inputs =
     [
         PlainInput.Number("Alter (Jahre)", 61.5, 12.25, fill: 61.5),
-        new(new DeclaredColumn("crp", ColumnType.Number) { Missing = ["500"] }, 150, 170, Fill: 140) { IsMarked = true },
+        new(new DeclaredColumn("crp", ColumnType.Number) { Missing = ["500"] }, 150, 170,
+            Fill: 140) { IsMarked = true },
         PlainInput.Category("sex", "F", "M"),
         PlainInput.Category("ward", "A", "B", "C") with { IsMarked = true },
         PlainInput.Category("grade", "1", "2", "3") with { IsMarked = true },
@@ -53,7 +54,8 @@ internal static class MadeUpModel
             Baseline = name == "cox" ? new BaselineHazard([10, 365, 700], [0.01, 0.2, 0.5], Centre: 0.3) : null,
         }.With(PlainForm.Create([.. Inputs], target));
         var weights = GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length));
-        return new TrainedModel("made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
+        return new TrainedModel(
+            "made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
         {
             Threshold = outcome == OutcomeKind.Binary ? 0.35 : null,
         };

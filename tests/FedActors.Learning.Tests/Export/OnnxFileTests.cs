@@ -58,7 +58,8 @@ public class OnnxFileTests
         var design = new ModelDesign(target) { Formula = $"y ~ {terms}" }.Declare(dictionary).WithoutScaling();
         var plan = ModelPlan.PlanRegression(design);
         var random = new SplitMix64(1);
-        var model = new TrainedModel("job", plan, GlobalModel.Of(MadeUpPatients.Normals(random, plan.Layout.Length)), "");
+        var model =
+            new TrainedModel("job", plan, GlobalModel.Of(MadeUpPatients.Normals(random, plan.Layout.Length)), "");
         var numbers = columns[..^1].Select(one => new Column(one.Name, Draw(one.Minimum ?? 0, one.Maximum ?? 1)));
         var wards = Draw(0, 2).Select(level => level >= 0 ? columns[^1].Values[(int)level] : null);
         var patients = new Table([.. numbers, MadeUpColumns.Words("ward", wards)], 500);

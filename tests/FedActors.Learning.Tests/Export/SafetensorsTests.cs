@@ -13,7 +13,8 @@ public sealed class SafetensorsTests
     private static readonly Gen<(ModelLayout Layout, byte[] Numbers)> Models =
         from sizes in Gen.Int[1, 5].Array[2, 4]
         from isSmall in Gen.Bool
-        let layout = ModelLayout.Dense([.. sizes], OutcomeKind.Binary) with { Element = isSmall ? ElementType.Float32 : ElementType.Float64 }
+        let layout = ModelLayout.Dense(
+            [.. sizes], OutcomeKind.Binary) with { Element = isSmall ? ElementType.Float32 : ElementType.Float64 }
         from numbers in Gen.Byte.Array[layout.Length * layout.Element.Size()]
         select (layout, numbers);
 
@@ -59,17 +60,18 @@ public sealed class SafetensorsTests
 
     [Test]
     public void A_damaged_file_is_refused_and_nothing_worse_happens() =>
-        Gen.Select(Models, Gen.Int[0, 2000], Gen.Byte).Sample((model, place, value) =>
+        Gen.Select(Models, Gen.Int[0, 2000], Gen.Byte).Sample((model, index, value) =>
         {
             var bytes = FileOf(model.Layout, model.Numbers).ToArray();
-            var isCut = place >= bytes.Length || value == 0;
-            var damaged = isCut ? bytes[..(place % bytes.Length)] : bytes;
+            var isCut = index >= bytes.Length || value == 0;
+            var damaged = isCut ? bytes[..(index % bytes.Length)] : bytes;
             if (!isCut)
-                damaged[place] = value;
+                damaged[index] = value;
             try
             {
                 Safetensors.Read(new MemoryStream(damaged), model.Layout, new byte[model.Numbers.Length]);
-                return !isCut;                                                  // else only a number changed, or a space
+                // else only a number changed, or a space
+                return !isCut;
             }
             catch (FormatException)
             {
@@ -78,7 +80,8 @@ public sealed class SafetensorsTests
         });
 
     [TestCase("""{"a":{"dtype":"I64","shape":[2],"data_offsets":[0,16]}}""", "I64")]
-    [TestCase("""{"a":{"dtype":"F64","shape":[1],"data_offsets":[0,8]},"b":{"dtype":"F64","shape":[1],"data_offsets":[0,8]}}""", "'b'")]
+    [TestCase(
+        """{"a":{"dtype":"F64","shape":[1],"data_offsets":[0,8]},"b":{"dtype":"F64","shape":[1],"data_offsets":[0,8]}}""", "'b'")]
     [TestCase("""{"a":{"dtype":"F64","shape":[1],"data_offsets":[8,16]}}""", "'a'")]
     [TestCase("""{"a":{"dtype":"F64","shape":[2],"data_offsets":[0,8]}}""", "'a'")]
     [TestCase("""{"a":{"dtype":"F64","shape":[4000000000,4000000000],"data_offsets":[0,8]}}""", "")]

@@ -73,7 +73,8 @@ public class TrainedModelTests
             var outcome = ModelTraits.Of(kind).Outcomes[0];
             var design = PlainForm.Create(
                 [PlainInput.Number("age", 60, 10)],
-                new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class ? ["early", "late"] : [] });
+                new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class
+                    ? ["early", "late"] : [] });
             var plan = new ModelPlan(kind, []).With(design);
             var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
             return (string?)JsonNode.Parse(model.ToJson())!["formula"];
@@ -112,7 +113,8 @@ public class TrainedModelTests
         var plan = new ModelPlan(ModelKind.LogisticRegression, []).With(design);
         var model = new TrainedModel("job", plan, GlobalModel.None, "");
         var table = model.Known(new Table([
-            MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"), MadeUpColumns.Words("ward", "ICU", "other")], 2));
+            MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"),
+            MadeUpColumns.Words("ward", "ICU", "other")], 2));
         Assert.That(table.Columns.SelectMany(column => (string?[])[column.Text(0), column.Text(1)]),
             Is.EqualTo(new[] { "1.0", "2.0", "m", "F", "icu", "other" }));
     }
@@ -129,7 +131,8 @@ public class TrainedModelTests
     [TestCase("[1]")]
     [TestCase("""{ "schema": "fedactors.model/1" }""")]
     [TestCase("""{ "schema": "fedactors.model/3" }""")]
-    [TestCase("""{ "schema": "fedactors.model/3", "kind": "cox", "columns": [], "target": {}, "tensors": [], "job": 1 }""")]
+    [TestCase(
+        """{ "schema": "fedactors.model/3", "kind": "cox", "columns": [], "target": {}, "tensors": [], "job": 1 }""")]
     public void A_file_that_is_no_model_is_refused(string? text)
     {
         if (text is not null)

@@ -31,8 +31,8 @@ public class AggregationStrategyTests
     [Test]
     public void A_packed_triangle_has_its_rows_one_after_the_other()
     {
-        Assert.That(PackedUpper.Length(4), Is.EqualTo(10));
-        Assert.That(Enumerable.Range(0, 4).Select(row => PackedUpper.RowStart(4, row)),
+        Assert.That(PackedSymmetricMatrix.Length(4), Is.EqualTo(10));
+        Assert.That(Enumerable.Range(0, 4).Select(row => PackedSymmetricMatrix.RowStart(4, row)),
             Is.EqualTo(new[] { 0, 4, 7, 9 }));
     }
 }

@@ -44,7 +44,8 @@ public class LocalTrainingTests
     {
         // Age and weight at a children's hospital, scaled with the statistics of adults.
         var values = MadeUpPatients.Normals(new SplitMix64(7), 40).Select(value => value / 4 - 4).ToArray();
-        var children = new PatientTable(["age", "weight"], values, Outcomes.Real([.. values.Chunk(2).Select(row => row[0])]));
+        var children =
+            new PatientTable(["age", "weight"], values, Outcomes.Real([.. values.Chunk(2).Select(row => row[0])]));
         var (update, model) = (new double[3], new LinearModel(OutcomeKind.Real, 2));
 
         var outcome =
@@ -103,7 +104,8 @@ public class LocalTrainingTests
         var first = new double[Features + 1];
         var second = new double[Features + 1];
         LocalTraining.Run(plan, 100, Model, new double[Features + 1], Patients, 3, first, scratch);
-        LocalTraining.Run(plan, 100, new LinearModel(OutcomeKind.Binary, 9), new double[10], MadeUpPatients.Of(50, 9), 4,
+        LocalTraining.Run(
+            plan, 100, new LinearModel(OutcomeKind.Binary, 9), new double[10], MadeUpPatients.Of(50, 9), 4,
             new double[10], scratch);
         LocalTraining.Run(plan, 100, Model, new double[Features + 1], Patients, 3, second, scratch);
         Assert.That(second, Is.EqualTo(first));
@@ -170,7 +172,7 @@ public class LocalTrainingTests
     {
         var (update, expected) = (new double[Features + 1], new double[Features + 1]);
         var ended = LocalTraining.RunToLastFinite(
-            FedAvg(9, null, 1), 100, new Throwing(Model, MostSteps: 4), new double[Features + 1], Patients, 1, update,
+            FedAvg(9, null, 1), 100, new Throwing(Model, MaxSteps: 4), new double[Features + 1], Patients, 1, update,
             new TrainingScratch());
 
         Assert.That(ended.HasFailed, Is.True);
@@ -222,7 +224,7 @@ public class LocalTrainingTests
         Outcomes.Real([.. Patients.Labels.ToArray().Select(y => 2 * y)]));
 
     /// <summary>A model that cannot take more than so many steps in a row.</summary>
-    private sealed class Throwing(IModel model, int MostSteps) : IModel
+    private sealed class Throwing(IModel model, int MaxSteps) : IModel
     {
         private int _taken;
 
@@ -238,7 +240,7 @@ public class LocalTrainingTests
         public double LossAndGradient(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
         {
             _taken = parameters.ContainsAnyExcept(0.0) ? _taken + 1 : 1;
-            return _taken <= MostSteps
+            return _taken <= MaxSteps
                 ? model.LossAndGradient(parameters, batch, gradient)
                 : throw new InvalidOperationException("A patient's value is not expected here.");
         }

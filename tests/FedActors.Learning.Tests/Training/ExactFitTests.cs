@@ -28,7 +28,8 @@ public sealed class ExactFitTests
     public async Task The_terms_of_three_hospitals_are_those_that_R_computes_from_all_patients(
         string what, OutcomeKind outcome)
     {
-        var result = await FitAsync(ReferencePatients.Hospitals(outcome, what.Contains("patient"), what.Contains("entry")));
+        var result =
+            await FitAsync(ReferencePatients.Hospitals(outcome, what.Contains("patient"), what.Contains("entry")));
 
         Assert.That(result.Converged, Is.True);
         Assert.That(result.Terms.Select(term => term.Name), Is.EqualTo(ReferencePatients.ListNames(what)));
@@ -90,7 +91,8 @@ public sealed class ExactFitTests
     public async Task The_sign_of_the_first_patient_who_dies_is_named_although_its_first_step_is_huge()
     {
         double[] days = [.. Enumerable.Range(1, 2000)];
-        var patients = new PatientTable(["sign"], [1, .. new double[1999]], Outcomes.Survival(days, [.. days.Select(_ => 1.0)]));
+        var patients =
+            new PatientTable(["sign"], [1, .. new double[1999]], Outcomes.Survival(days, [.. days.Select(_ => 1.0)]));
         Assert.That((await FitAsync([patients])).Warnings.Single().Code, Is.EqualTo("FA-4060"));
     }
 
@@ -160,7 +162,8 @@ public sealed class ExactFitTests
         weights[2] += offset;
         var job = PlanJob(Sick, SameSteps.Take(1, 1, 1, null, l2: 0));
 
-        var result = await RunAsync(new Sequence(new GivenWeights(weights), new TrainedRegression(job, _ => job)), Sick);
+        var result =
+            await RunAsync(new AnalysisSequence(new GivenWeights(weights), new TrainedRegression(job, _ => job)), Sick);
 
         Assert.That(result.Converged, Is.EqualTo(isReached));
         Assert.That(result.Terms.Select(term => term.P.HasValue), Is.All.EqualTo(isReached));
@@ -182,7 +185,8 @@ public sealed class ExactFitTests
         foreach (var name in ReferencePatients.ListNames(what))
         {
             var (value, error) = ReferencePatients.Of(what, name);
-            Assert.That(result.Terms.Single(term => term.Name == name).Estimate, Is.EqualTo(value).Within(1e-3 * error));
+            Assert.That(
+                result.Terms.Single(term => term.Name == name).Estimate, Is.EqualTo(value).Within(1e-3 * error));
         }
     }
 
@@ -197,14 +201,14 @@ public sealed class ExactFitTests
     [Test]
     public void A_sum_keeps_a_tiny_number_between_two_huge_ones()
     {
-        var totals = new double[WideNumbers.Measure(1)];
+        var totals = new double[MultiWordEncoding.Measure(1)];
         foreach (var number in (double[])[1e39, -Math.PI * 1e-20, -1e39])
         {
             var answer = new double[totals.Length];
-            WideNumbers.Write([number], answer);
+            MultiWordEncoding.Write([number], answer);
             totals = [.. totals.Zip(answer, (total, digit) => total + digit)];
         }
-        Assert.That(WideNumbers.Read(totals)!.Single(), Is.EqualTo(-Math.PI * 1e-20));
+        Assert.That(MultiWordEncoding.Read(totals)!.Single(), Is.EqualTo(-Math.PI * 1e-20));
     }
 
     private static PatientTable[] AddInput(
@@ -249,14 +253,14 @@ public sealed class ExactFitTests
 
     private sealed class GivenWeights(double[] weights) : IAnalysis
     {
-        public Disclosure Limits { get; } = new(MostRounds: 0);
+        public AnalysisLimits Limits { get; } = new(MaxRounds: 0);
 
-        public State Start(State before) => before with { Weights = GlobalModel.Of(weights) };
+        public AnalysisState Start(AnalysisState before) => before with { Weights = GlobalModel.Of(weights) };
 
-        public Step? NextStep(State state) => null;
+        public Step? NextStep(AnalysisState state) => null;
 
-        public State Update(State state, OpenSum sum) => state;
+        public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state;
 
-        public JobResult Finish(State state, JobResult result) => result;
+        public JobResult Finish(AnalysisState state, JobResult result) => result;
     }
 }

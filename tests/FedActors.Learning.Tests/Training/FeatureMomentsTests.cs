@@ -25,7 +25,8 @@ public class FeatureMomentsTests
         {
             hospitals = [.. hospitals.Select(values => values.Select(value => offset + value).ToArray())];
             double[] all = [.. hospitals.SelectMany(values => values)];
-            if (hospitals.All(one => one.Length < 2) || all.Max() - all.Min() < 100)     // a column that hardly varies is no input
+            // a column that hardly varies is no input
+            if (hospitals.All(one => one.Length < 2) || all.Max() - all.Min() < 100)
                 return;
             var input = Complete(["x"], [.. hospitals.Select(values => RecordsOf(values))])
                 .Features[0];
@@ -84,7 +85,8 @@ public class FeatureMomentsTests
     public void A_column_with_one_value_is_left_out_and_named(double value)
     {
         var constant = "x";
-        Records[] hospitals = [RecordsOf([.. Enumerable.Repeat(value, 333)]), RecordsOf([.. Enumerable.Repeat(value, 71)])];
+        PatientRecords[] hospitals =
+            [RecordsOf([.. Enumerable.Repeat(value, 333)]), RecordsOf([.. Enumerable.Repeat(value, 71)])];
         var notes = new List<ChangeNote>();
 
         var fault = Assert.Throws<FaultException>(() => Complete([constant], hospitals))!;
@@ -98,19 +100,21 @@ public class FeatureMomentsTests
     public void A_target_with_one_value_is_refused() => Assert.That(() => Complete(["x"], RecordsOf(1), RecordsOf(2)),
         Throws.TypeOf<FaultException>().With.Message.Contain("'ill' has the same value for all patients"));
 
-    private static ModelDesign Complete(string[] inputs, params Records[] hospitals) => Complete(inputs, [], hospitals);
+    private static ModelDesign Complete(string[] inputs, params PatientRecords[] hospitals) =>
+        Complete(inputs, [], hospitals);
 
     // Mimics a secure sum, which adds whole numbers up to a limit.
-    private static ModelDesign Complete(string[] inputs, List<ChangeNote> notes, params Records[] hospitals)
+    private static ModelDesign Complete(string[] inputs, List<ChangeNote> notes, params PatientRecords[] hospitals)
     {
         var job = Plans.Small().Declare(new("x", ColumnType.Number), new("ill", ColumnType.Boolean)).Bind().Job;
         var moments = new FeatureMoments(new ModelDesign(Ill) { Inputs = [.. inputs] }.Declare(job.Columns));
         var answers = Array.ConvertAll(hospitals, moments.Sum);
-        Assert.That(answers.SelectMany(own => own).All(x => double.IsInteger(x) && x >= 0 && x <= SumStep.LargestNumber));
-        return moments.Decide([.. Enumerable.Range(0, moments.Length).Select(k => answers.Sum(own => own[k]))], job, notes);
+        Assert.That(answers.SelectMany(own => own).All(x => double.IsInteger(x) && x >= 0 && x <= SumStep.MaxNumber));
+        return moments.Decide(
+            [.. Enumerable.Range(0, moments.Length).Select(k => answers.Sum(own => own[k]))], job, notes);
     }
 
     // Every second patient is ill.
-    private static Records RecordsOf(params double[] values) => MadeUpColumns.RecordsOf(
+    private static PatientRecords RecordsOf(params double[] values) => MadeUpColumns.RecordsOf(
         values.Length, new Column("x", [.. values]), new Column("ill", [.. values.Select((_, i) => i % 2.0)]));
 }

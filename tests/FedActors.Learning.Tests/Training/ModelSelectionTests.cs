@@ -6,7 +6,7 @@ namespace FedActors.Learning.Tests.Training;
 
 public class ModelSelectionTests
 {
-    private static readonly EvaluationPlan Plan = new() { Metric = "auroc", Keep = KeptModel.Best };
+    private static readonly EvaluationPlan Plan = new() { Metric = "auroc", Keep = ModelChoice.Best };
 
     [TestCase("auroc", 2)]
     [TestCase("r-squared", 2)]
@@ -25,7 +25,7 @@ public class ModelSelectionTests
     public void A_job_ends_with_its_last_model_unless_it_keeps_the_best()
     {
         Assert.That(Select(Plan, 0.5, 0.9, 0.8).KeepsBest, Is.True);
-        Assert.That(Select(Plan with { Keep = KeptModel.Last }, 0.5, 0.9, 0.8).KeepsBest, Is.False);
+        Assert.That(Select(Plan with { Keep = ModelChoice.Last }, 0.5, 0.9, 0.8).KeepsBest, Is.False);
         Assert.That(Select(Plan).KeepsBest, Is.False, "nobody evaluated");
         Assert.That(Select(Plan, 0.5).KeepsBest, Is.False, "only the untrained model was evaluated");
         Assert.That(Select(Plan, 0.5, 0.4).KeepsBest, Is.True, "the untrained model beat a trained one");

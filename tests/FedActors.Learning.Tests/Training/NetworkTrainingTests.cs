@@ -156,7 +156,7 @@ public sealed class NetworkTrainingTests
         var (outcome, sum) = await round.RunAsync();
 
         Assert.That(outcome.TensorBeyond, Is.EqualTo("conv.weight"));
-        Assert.That(round.Code.Words, Is.EqualTo(plan.Model.Layout.Length + 1 + FixedPointCode.HiddenCoordinates));
+        Assert.That(round.Code.Words, Is.EqualTo(plan.Model.Layout.Length + 1 + FixedPointEncoding.HiddenCoordinates));
         Assert.That(sum.Shortened, Is.Zero);
     }
 
@@ -233,11 +233,11 @@ public sealed class NetworkTrainingTests
 
         public GlobalModel Model { get; private set; }
 
-        public FixedPointCode Code => TrainingCode.Choose(Plan, _patients.Length);
+        public FixedPointEncoding Code => TrainingEncoding.Choose(Plan, _patients.Length);
 
         public double this[int index] => Model.Parameters[index];
 
-        public IEnumerable<Fault> ListWarnings() => TrainingCheck.ListWarnings(Plan, _records);
+        public IEnumerable<Fault> ListWarnings() => ConvergenceCheck.ListWarnings(Plan, _records);
 
         public async Task<DecodedSum> RunAsync(Training train)
         {
@@ -268,10 +268,11 @@ public sealed class NetworkTrainingTests
     {
         public int Patients => patients;
 
-        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken cancellationToken) =>
             ValueTask.FromResult(new Readiness(null, patients));
 
-        public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+        public ValueTask<TrainingResult> TrainAsync(
+            TrainingTask task, Memory<byte> update, CancellationToken cancellationToken)
         {
             var before = new double[update.Length / sizeof(float)];
             ElementType.Float32.Read(task.Model.Span, before);
@@ -284,7 +285,7 @@ public sealed class NetworkTrainingTests
         public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
             new PatientVectors(Patients, (_, _) => { });
 
-        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;

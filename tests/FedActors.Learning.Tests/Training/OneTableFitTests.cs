@@ -37,12 +37,13 @@ public class OneTableFitTests
             var growth = Fit(1e-9).Point.Zip(Fit(1e-7).Point, (a, b) => Math.Abs(a - b)).Max();
             var search = Fit(0);
             if (search.Status != (growth > 0.05 ? FitStatus.Separated : FitStatus.Converged))
-                wrong.Add($"seed {seed}: {search.Status} after {search.Sums} sums, growth {growth}, loss {search.Value}");
+                wrong.Add(
+                    $"seed {seed}: {search.Status} after {search.Sums} sums, growth {growth}, loss {search.Value}");
 
-            Search Fit(double l2)
+            MinimiserState Fit(double l2)
             {
                 var method =
-                    new FitMethod(weights.Likelihood) { L2 = l2, Scaled = ColumnScales.Keep(4), MostInSearch = 100 };
+                    new FitMethod(weights.Likelihood) { L2 = l2, Scaled = ColumnScales.Keep(4), MaxInSearch = 100 };
                 return method.Run(weights.Tabulate(patients)).Search!;
             }
         }

@@ -55,9 +55,10 @@ public sealed class PrivacyAttackTests
     [Category("Slow")]
     public void With_the_default_noise_an_attacker_identifies_a_patient_no_more_often_than_the_bound()
     {
-        var noise = Calibration.Noise(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps).NoiseMultiplier;
+        var noise = NoiseCalibration.Noise(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps)
+            .NoiseMultiplier;
         // Without the victim, each candidate is picked with probability 1 / Candidates. That is the false alarm rate.
-        var bound = MembershipBound.Found(
+        var bound = MembershipInferenceBound.Found(
             RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(1, noise, Rounds * Steps)), 1.0 / Candidates);
         var most = bound + 3 * Math.Sqrt(bound * (1 - bound) / Attempts);
 
@@ -74,10 +75,10 @@ public sealed class PrivacyAttackTests
         const int Patients = 500, Wide = 300, Sets = 6;
         const double Loose = 1;
         var model = new LinearModel(OutcomeKind.Binary, Wide);
-        var noise = Calibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
+        var noise = NoiseCalibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
         var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients).Bind();
-        var grid = new NoisyGrid(
-            Wide + 2, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
+        var grid = new QuantizationGrid(
+            Wide + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
         var (clear, hidden) = (0.0, 0.0);
         for (var set = 0UL; set < Sets; set++)
         {
@@ -104,8 +105,9 @@ public sealed class PrivacyAttackTests
         const int Known = 49;
         var (model, scratch) = (new LinearModel(OutcomeKind.Binary, Features), new TrainingScratch());
         var plan = PrivatePlans.Of(Features, noise: noise, l2: 0, learningRate: 1, steps: 1).Bind();
-        var grid = new NoisyGrid(
-            Features + 2, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
+        var grid = new QuantizationGrid(
+            Features + 2, plan.Privacy.Clip, noise, 1, QuantizationGrid.BitsFor(noise),
+            plan.SecureAggregation.WeightCap);
         var (parameters, update) = (new double[Features + 1], new double[Features + 1]);
         var picked = 0;
         for (var attempt = 0; attempt < Attempts; attempt++)

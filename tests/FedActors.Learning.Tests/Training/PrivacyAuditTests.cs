@@ -66,7 +66,7 @@ public sealed class PrivacyAuditTests
     {
         const int Honest = 4;
         var noise = ExactGaussian.FindSigma(1, Delta);
-        var grid = new NoisyGrid(Canaries + 1, Clip, noise, Honest, 12, 32_768);
+        var grid = new QuantizationGrid(Canaries + 1, Clip, noise, Honest, 12, 32_768);
         var (source, isIn) = (new SeededSource(seed), Coins(seed));
         var sum = Release(grid, isIn, source, copies: 1);
         for (var other = 1; other < Honest; other++)
@@ -77,7 +77,7 @@ public sealed class PrivacyAuditTests
     private static double EpsilonAtLeast(double promised, double drawn, ulong seed, int copies = 1)
     {
         Assert.That(ExactGaussian.ComputeDelta(1, promised), Is.EqualTo(Delta).Within(1e-4).Percent);
-        var grid = new NoisyGrid(Canaries + 1, Clip, drawn, shares: 1, bits: 12, mostUnits: 32_768);
+        var grid = new QuantizationGrid(Canaries + 1, Clip, drawn, shares: 1, bits: 12, maxUnits: 32_768);
         var isIn = Coins(seed);
         return Judge(Release(grid, isIn, new SeededSource(seed), copies), isIn);
     }
@@ -88,7 +88,7 @@ public sealed class PrivacyAuditTests
         return [.. Enumerable.Range(0, Canaries).Select(_ => coins.NextUniform() < 0.5)];
     }
 
-    private static long[] Release(NoisyGrid grid, bool[] isIn, IRandomSource source, int copies)
+    private static long[] Release(QuantizationGrid grid, bool[] isIn, IRandomSource source, int copies)
     {
         var plan = PrivatePlans.Of(1, clip: Clip, weightCap: 32_768).Bind();
         var present = Enumerable.Range(0, Canaries).Where(canary => isIn[canary]);

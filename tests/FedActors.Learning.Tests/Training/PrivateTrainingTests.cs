@@ -22,7 +22,8 @@ public sealed class PrivateTrainingTests
         {
             var clip = Math.Pow(10, logClip);
             var plan = PrivatePlans.Of(features, clip: clip, noise: 50, weightCap: 64).Bind();
-            var (model, grid) = (new LinearModel(OutcomeKind.Binary, features), new NoisyGrid(features + 2, clip, 50, 1, bits, 64));
+            var (model, grid) = (new LinearModel(OutcomeKind.Binary, features),
+                new QuantizationGrid(features + 2, clip, 50, 1, bits, 64));
             var patients = Joined(units, features, seed);
             var parameters = MadeUpPatients.Normals(new SplitMix64(seed + 1), features + 1);
             var with = Released(plan, grid, model, parameters, patients);
@@ -86,7 +87,8 @@ public sealed class PrivateTrainingTests
             var update = new double[5];
             Releases.Local(
                 plan, grid, model, parameters, patients, nominal, new SeededSource(Seed), update);
-            Assert.That(update, Is.EqualTo(values[..5].Select(value => -0.25 * value / (Rate * nominal))).Within(1e-15));
+            Assert.That(
+                update, Is.EqualTo(values[..5].Select(value => -0.25 * value / (Rate * nominal))).Within(1e-15));
         }
     }
 
@@ -155,7 +157,7 @@ public sealed class PrivateTrainingTests
             weightCap: 1).Bind();
         var model = new MultilayerPerceptron(Features, [16, 3], Activation.Tanh, OutcomeKind.Binary);
         plan = plan with { Model = plan.Model with { Kind = ModelKind.Mlp, Hidden = [16, 3] } };
-        var grid = new NoisyGrid(model.Layout.Length + 1, 0.7, 1.2, 1, 20, plan.SecureAggregation.WeightCap);
+        var grid = new QuantizationGrid(model.Layout.Length + 1, 0.7, 1.2, 1, 20, plan.SecureAggregation.WeightCap);
         var patients = units == 0 ? new PatientTable(["a", "b", "c", "d", "e"], [], [])
             : joined ? Joined(units, Features, Seed) : MadeUpPatients.Of(units, Features);
         var (parameters, update) = (new double[model.Layout.Length], new double[model.Layout.Length]);
@@ -202,12 +204,12 @@ public sealed class PrivateTrainingTests
         Assert.That(update, Is.All.Zero);
     }
 
-    private static NoisyGrid Grid(TrainingJob plan, int features) =>
+    private static QuantizationGrid Grid(TrainingJob plan, int features) =>
         new(features + 2, plan.Privacy.Clip, plan.Privacy.NoiseMultiplier!.Value, 1, 20,
             plan.SecureAggregation.WeightCap);
 
     private static long[] Released(
-        TrainingJob plan, NoisyGrid grid, LinearModel model, double[] parameters, PatientTable patients)
+        TrainingJob plan, QuantizationGrid grid, LinearModel model, double[] parameters, PatientTable patients)
     {
         var released = new long[grid.Dimension];
         Releases.Release(plan, grid, model, parameters, patients, new SeededSource(Seed), released);

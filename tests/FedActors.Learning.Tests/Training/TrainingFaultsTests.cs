@@ -15,10 +15,10 @@ public class TrainingFaultsTests
 
     [Test]
     public void Keeping_the_best_model_or_stopping_early_is_refused_if_hospitals_do_not_evaluate(
-        [Values(KeptModel.Last, KeptModel.Best)] KeptModel keep, [Values(0, 3)] int patience)
+        [Values(ModelChoice.Last, ModelChoice.Best)] ModelChoice keep, [Values(0, 3)] int patience)
     {
         var selects = Job.WithEvaluation(evaluation => evaluation with { Keep = keep, Patience = patience });
-        var path = keep == KeptModel.Best ? "job.evaluation.keep" : "job.evaluation.patience";
+        var path = keep == ModelChoice.Best ? "job.evaluation.keep" : "job.evaluation.patience";
         string[] expected = selects.Train.Evaluation.Selects ? [path] : [];
         SmallJob[] without =
         [

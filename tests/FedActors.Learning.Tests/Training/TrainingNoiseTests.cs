@@ -51,7 +51,7 @@ public sealed class TrainingNoiseTests
 
         Assert.That(run.Budget!.Parts, Is.EqualTo(24), "two counts, 20 rounds, and two sums for the mean risk");
         Assert.That(run.Budget.Multiplier, Is.EqualTo(withSmallTest.Budget!.Multiplier));
-        Assert.That(run.Limits.MostRounds, Is.EqualTo(24 + 10));
+        Assert.That(run.Limits.MaxRounds, Is.EqualTo(24 + 10));
         Assert.That(run.Budget!.Terms.Cost.Epsilon, Is.InRange(2 - 1e-6, 2));
 
         static AnalysisRun Open(double share) => Shared.WithPrivacy(privacy => privacy with { EvaluationShare = share })

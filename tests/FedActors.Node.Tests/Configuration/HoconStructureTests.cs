@@ -29,7 +29,7 @@ public sealed class HoconStructureTests
             string.Concat(Enumerable.Repeat("a.a.a.a.a.a.a.a.a.a = {", 10_000)) + new string('}', 10_000),
         ["sections that follow a key without a value"] =
             "x {" + string.Concat(Enumerable.Repeat("a.a}{", 100_000)) + "a}",
-        ["a text without end"] = "job.name = x # " + new string('x', HoconStructure.MostCharacters),
+        ["a text without end"] = "job.name = x # " + new string('x', HoconStructure.MaxCharacters),
         ["100,000 keys"] = string.Concat(Enumerable.Range(0, 100_000).Select(i => $"k{i}=1\n")),
         ["100,000 list entries"] = $"a = [{string.Join(',', Enumerable.Range(0, 100_000))}]",
         ["100,000 list entries on lines of their own"] = $"a = [{string.Join('\n', Enumerable.Range(0, 100_000))}]",

@@ -51,13 +51,13 @@ public sealed class SampleLimitsTests
         {
             var plan = StudyFile.Read(Path.Combine(folder, "study.conf"));
             var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
-            return StudyAccess.Derive(plan, planned, StudyAccess.UsualLeastCount).Level;
+            return StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).Level;
         }
         // The notebook writes its study in Python, with the section explore.
         if (!File.Exists(Path.Combine(folder, "job.conf")))
             return AccessLevel.Trusted;
         var job = JobFile.Open(Path.Combine(folder, "job.conf"), []).Read();
         var run = AnalysisRun.Open(job.Compile(), new TrainKind().Outline);
-        return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), leastCount: 5).Level;
+        return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), minCount: 5).Level;
     }
 }

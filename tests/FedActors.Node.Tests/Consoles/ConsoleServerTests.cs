@@ -28,12 +28,13 @@ public sealed class ConsoleServerTests : IConsole
     public void MapPages(IEndpointRouteBuilder routes)
     {
         routes.MapGet(
-            "/", (Visit visit) => visit.Show<Problem>(_text, (Fault[])[new(InputFaults.Usage, _text, "", "")]));
+            "/", (ConsoleRequest visit) =>
+                visit.Show<Problem>(_text, (Fault[])[new(InputFaults.Usage, _text, "", "")]));
         routes.MapGet("/broken", string () => throw new InvalidOperationException("Mrs Miller, 54"));
-        routes.MapPost("/change", (Visit visit) =>
+        routes.MapPost("/change", (ConsoleRequest request) =>
         {
             _changes++;
-            return visit.GoTo("");
+            return request.GoTo("");
         });
     }
 
@@ -41,7 +42,7 @@ public sealed class ConsoleServerTests : IConsole
     public async Task StartAsync()
     {
         _links = new LoginLinks(Directory.CreateTempSubdirectory("fedactors-").FullName, _clock);
-        _server = await ConsoleServer.StartAsync(this, new LinkDoor(0, _links.Redeem, Session), _clock);
+        _server = await ConsoleServer.StartAsync(this, new OneTimeLinkLogin(0, _links.Redeem, Session), _clock);
         _links.Announce(_server.Address);
     }
 

@@ -59,7 +59,7 @@ public sealed class DatasetTests : IDisposable
         var after = await Open(Start());
 
         Assert.That(Rows(after), Has.Count.EqualTo(100).And.EqualTo(Rows(before)));
-        Assert.That(after.Train.Table.Lots!.Value, Is.EqualTo(before.Train.Table.Lots!.Value));
+        Assert.That(after.Train.Table.PatientHashes!.Value, Is.EqualTo(before.Train.Table.PatientHashes!.Value));
     }
 
     [Test]

@@ -145,7 +145,7 @@ public sealed class PostgresQueryTests
     public void A_password_in_the_name_of_the_user_is_not_repeated()
     {
         var source = SourceOf(Query) with { Connection = _server.ConnectionString("omop") + ";Username=reader:secret" };
-        Assert.That(() => PatientQuery.Read(source, PatientRoles.IsName),
+        Assert.That(() => PatientSqlQuery.Read(source, PatientRoles.IsName),
             Throws.TypeOf<FaultException>().With.Message.Contain("refuses the user").And.Message.Not.Contain("secret"));
     }
 
@@ -154,7 +154,7 @@ public sealed class PostgresQueryTests
     {
         var table = Read("SELECT n / 2 AS person_id, 8515 + n % 3 AS race_concept_id FROM generate_series(1, 200) n");
         Assert.That(HospitalChecks.RepeatedIds(table), Has.One.Contain("\"person_id\" AS patient"));
-        Assert.That(NumberChecks.Doubt(table.Find("race_concept_id")!, table.Rows),
+        Assert.That(NumberChecks.Concern(table.Find("race_concept_id")!, table.Rows),
             Does.Contain("declare it as a category"));
     }
 
@@ -167,7 +167,7 @@ public sealed class PostgresQueryTests
     public void A_server_that_cannot_be_reached_is_reported_without_the_password()
     {
         var source = SourceOf(Query) with { Connection = _server.ConnectionString("nowhere") };
-        var refused = Assert.Throws<FaultException>(() => PatientQuery.Read(source, PatientRoles.IsName))!;
+        var refused = Assert.Throws<FaultException>(() => PatientSqlQuery.Read(source, PatientRoles.IsName))!;
         Assert.That((refused.ExitCode, refused.Faults.Single().Number),
             Is.EqualTo((ExitCode.CannotConnect, PeerFaults.DatabaseUnreachable)));
         Assert.That(refused.Message, Does.Contain("no database with this name").And.Not.Contain(Postgres.Password));
@@ -175,16 +175,16 @@ public sealed class PostgresQueryTests
         foreach (var mistake in (string[])[
             $"{source.Connection};Database=omop Password={Postgres.Password}", $"Hots=a;Password={Postgres.Password}",
             $"Host=reader:{Postgres.Password}@localhost"])
-            Assert.That(() => PatientQuery.Read(source with { Connection = mistake }, _ => false),
+            Assert.That(() => PatientSqlQuery.Read(source with { Connection = mistake }, _ => false),
                 Throws.TypeOf<FaultException>().With.Message.Not.Contain(Postgres.Password));
     }
 
     [Test]
     public void A_database_without_a_driver_is_refused_with_the_way_to_name_one() => Assert.That(
-        () => PatientQuery.Read(SourceOf(Query) with { Database = "oracle" }, _ => false),
+        () => PatientSqlQuery.Read(SourceOf(Query) with { Database = "oracle" }, _ => false),
         Throws.TypeOf<FaultException>().With.Message.Contain("no database driver 'oracle'"));
 
-    private Table Read(string query, bool hasLedger = false, TimeSpan? limit = null) => PatientQuery.Read(
+    private Table Read(string query, bool hasLedger = false, TimeSpan? limit = null) => PatientSqlQuery.Read(
         SourceOf(query) with { KeepsPatientsApart = hasLedger, TimeLimit = limit ?? TimeSpan.FromMinutes(1) },
         PatientRoles.IsName);
 

@@ -28,13 +28,13 @@ public sealed class JournalSerializerTests : ActorTest
     private static readonly ByteString Bytes = new([1, 2, 3, 4]);
     private static readonly Dropout Gone = new(B, RoundPhase.Training, DropReason.Failed, "It failed.");
     private static readonly Fault Failure = new(JobFaults.TooFewHospitals, "Too few.", "job.participation", "Wait.");
-    private static readonly Offer Offer = new(Id, One, Two, Serial: 7, IsGuarded: true, [A, B], [A], Draw: 3);
-    private static readonly ReaderBox Box = new(One, Bytes, Bytes, Bytes);
+    private static readonly RoundOffer Offer = new(Id, One, Two, Serial: 7, IsGuarded: true, [A, B], [A], Draw: 3);
+    private static readonly WrappedKey WrappedKey = new(One, Bytes, Bytes, Bytes);
 
     private static readonly SignedLedgerHead Head =
         new(A, "ward", new LedgerHead(60, Two, new PrivacyBudget(1.5, 1e-6)), Signature);
 
-    private static readonly RecordHead Records = new(A, One, 5, At, new ChainEnd(7, Two), new ChainEnd(9, One))
+    private static readonly RecordHead Records = new(A, One, 5, At, new ChainHead(7, Two), new ChainHead(9, One))
     {
         Decisions = 2,
         RulesAt = At,
@@ -57,7 +57,7 @@ public sealed class JournalSerializerTests : ActorTest
 
     private static readonly ReleasedResult Result = new(
         new SealedResult(Bytes, HasFailed: false, Payload.Of(Bytes)), [A, B],
-        [new SealedVerdict(A, One, Agrees: true, Bytes) { Signature = Signature }], [Box],
+        [new SealedVerdict(A, One, Agrees: true, Bytes) { Signature = Signature }], [WrappedKey],
         new Payload.Plain(1_000_000, default, Two));
 
     private static readonly ScheduledJob Scheduled = new("job", Job, At, JobStage.Failed, "why", IsToEnd: false)
@@ -87,7 +87,7 @@ public sealed class JournalSerializerTests : ActorTest
         (new FederationEvent.OfferMade(At, Offer), "offer-made/1"),
         (new FederationEvent.RoundCommitted(At, Record, Sum, [2], 3, [Head]) { Link = One }, "round-committed/1"),
         (new FederationEvent.AttemptFailed(At, Id, JobFaults.TooFewHospitals, "few", [Gone]), "attempt-failed/1"),
-        (new FederationEvent.LettersKept(At, [new Letter(A, 3, [Box], Bytes)]), "letters-kept/1"),
+        (new FederationEvent.ProgressStored(At, [new EncryptedProgress(A, 3, [WrappedKey], Bytes)]), "letters-kept/1"),
         (new FederationEvent.ResultReleased(At, Result, IsFinal: true), "result-released/1"),
         (new RoundEvent.DealersFixed(At, [new(Id, new(A, One, Two, [Bytes]), One, [Bytes])], [Gone]),
             "dealers-fixed/1"),

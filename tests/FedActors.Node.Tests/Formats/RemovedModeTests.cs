@@ -8,7 +8,7 @@ public sealed class RemovedModeTests
     [Test]
     public void A_ledger_keeps_the_charges_of_the_removed_mode_for_whole_hospitals()
     {
-        var reading = LedgerReading.Of(
+        var reading = LedgerContents.Of(
             Path.Combine(Checkout.Root, "tests", "FedActors.Node.Tests", "Formats", "3.0", "mode-hospital.ledger"));
 
         Assert.That(reading.Damage, Is.Null);

@@ -10,7 +10,7 @@ public sealed class VersionOneTests
     [Test]
     public void A_ledger_of_version_one_has_its_charges_and_its_head()
     {
-        var reading = LedgerReading.Of(Locate("patients.ledger"));
+        var reading = LedgerContents.Of(Locate("patients.ledger"));
 
         Assert.That(reading.Damage, Is.Null);
         Assert.That($"{reading.Ledger!.Head}",

@@ -81,7 +81,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         var asked = CreateTestProbe();
         var handler = Connect(Hub(JobStage.Waiting, asked));
         handler.Tell(new Command("rounds-watch", []), TestActor);
-        asked.ExpectMsg<SchedulerProtocol.ViewWanted>();
+        asked.ExpectMsg<SchedulerProtocol.ViewRequested>();
         Assert.That(ExpectMsg<CommandResponse>().Msg, Does.Contain("waits for hospitals"));
 
         Watch(handler);
@@ -110,14 +110,14 @@ public sealed class FedPaletteHandlerTests : ActorTest
             var record = new CommittedSum(new RoundId("small", 1, 1), [new("berlin"), new("paris")], []);
             var signed = MadeUpStudy.Wrap(MadeUpStudy.Job);
             var job = new ScheduledJob("small", signed, At, stage, stage == JobStage.Done ? "its model" : "", false);
-            Receive<SchedulerProtocol.ViewWanted>(wanted =>
+            Receive<SchedulerProtocol.ViewRequested>(wanted =>
             {
                 asked.Tell(wanted);
                 Sender.Tell(new SchedulerProtocol.View(
                     [new SchedulerProtocol.JobView(job, stage)],
                         [new HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
-            Receive<SchedulerProtocol.StudiesWanted>(_ => Sender.Tell(new SchedulerProtocol.Studies([])));
+            Receive<SchedulerProtocol.StudiesRequested>(_ => Sender.Tell(new SchedulerProtocol.Studies([])));
             Receive<SchedulerProtocol.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
                 : new SchedulerProtocol.CommandRefused([])));

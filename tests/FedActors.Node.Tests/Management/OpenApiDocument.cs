@@ -98,7 +98,7 @@ internal static class OpenApiDocument
 
     private static JsonObject Describe(OperatorCommand command)
     {
-        var roles = string.Join(", ", command.Roles.Select(role => Names.Of(role)));
+        var roles = string.Join(", ", command.Roles.Select(role => EnumNames.Of(role)));
         var operation = new JsonObject
         {
             ["tags"] = new JsonArray("commands"),

@@ -30,7 +30,7 @@ public sealed class OpenApiTests
     {
         await using var federation = new SmallFederation();
         var hub = await federation.StartHub($"management.port = {FreePorts.Reserve()}");
-        var people = hub.Services.GetRequiredService<IPeopleRoutes>();
+        var people = hub.Services.GetRequiredService<IUserRoutes>();
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore();
         people.AddServices(builder.Services);

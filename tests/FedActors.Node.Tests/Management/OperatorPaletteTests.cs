@@ -49,7 +49,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("never since the hub's start"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var told = new List<CheckedReply>();
+        var told = new List<VerifiedReply>();
         await foreach (var reply in Run(hub, "rounds watch"))
             told.Add(reply);
 
@@ -113,7 +113,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), _timeout.Token);
         Assert.That(string.Join(' ', await ExportWarnings(hub)),
             Does.Contain("missed the step 'prepare': rome.").And.Contain("The job is not done.")
-                .And.StartWith(Disclosure.RowsWarning));
+                .And.StartWith(AnalysisLimits.RowsWarning));
         Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("missed the step 'prepare': rome."));
 
         async Task WatchUntil(string words)
@@ -398,10 +398,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     private static OperatorHub AsResearcher(OperatorHub hub) =>
         hub with { Caller = Caller.From(hub.Identity!.Roster.FindPerson(LocalFederation.Researcher)!) };
 
-    private async Task<CheckedReply> One(OperatorHub hub, string words, string? word = null,
+    private async Task<VerifiedReply> One(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
     {
-        CheckedReply? only = null;
+        VerifiedReply? only = null;
         await foreach (var reply in Run(hub, words, word, options))
         {
             Assert.That(only, Is.Null, "One answer.");
@@ -412,7 +412,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         return only!;
     }
 
-    private async IAsyncEnumerable<CheckedReply> Run(OperatorHub hub, string words, string? word = null,
+    private async IAsyncEnumerable<VerifiedReply> Run(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
     {
         var command = OperatorPalette.All.Single(one => $"{one.Group} {one.Name}" == words);
@@ -433,14 +433,14 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
     }
 
-    private async IAsyncEnumerable<CheckedReply> RunAtHub(OperatorHub hub, OperatorRequest request)
+    private async IAsyncEnumerable<VerifiedReply> RunAtHub(OperatorHub hub, OperatorRequest request)
     {
         await foreach (var reply in HubCommands.RunAsync(hub, request, _timeout.Token))
-            yield return new CheckedReply(reply) { Text = ReplyText.Write(request, reply, hub.Clock.GetUtcNow()) };
+            yield return new VerifiedReply(reply) { Text = ReplyText.Write(request, reply, hub.Clock.GetUtcNow()) };
     }
 
     // Only the researcher's client can decrypt what the hospitals have written to her.
-    private async IAsyncEnumerable<CheckedReply> RunAsResearcher(OperatorRequest request)
+    private async IAsyncEnumerable<VerifiedReply> RunAsResearcher(OperatorRequest request)
     {
         using var hub = await HubEndpoint.ConnectAsync(
             _federation.Office.Researcher, OpenStudy.Silent, _timeout.Token);

@@ -36,7 +36,7 @@ public sealed class OfficeTests : IDisposable
     [Test]
     public void The_fingerprint_alone_is_enough_to_read_a_members_file()
     {
-        var roster = MembersFile.Open(Authority.Issue(Lifetime), Authority.Fingerprint, MembersFile.UsualName).Roster;
+        var roster = MembersFile.Open(Authority.Issue(Lifetime), Authority.Fingerprint, MembersFile.DefaultName).Roster;
 
         Assert.That(roster.Federation, Is.EqualTo(Authority.Fingerprint));
         Assert.That(roster.Version, Is.EqualTo(Authority.State.List.Version));
@@ -60,7 +60,7 @@ public sealed class OfficeTests : IDisposable
         var changed = part switch
         {
             "name" => text.Replace("\"paris\"", "\"rome\""),
-            "key" => text.Replace(list.Find("paris")!.Key, Certificates.WriteKey(SitePublicKey.Of(_thief))),
+            "key" => text.Replace(list.Find("paris")!.Key, Certificates.WriteKey(SigningPublicKey.Of(_thief))),
             "role" => text.Replace("\"researcher\"", "\"operator\""),
             "version" => text.Replace($"\"version\": {list.Version}", "\"version\": 99"),
             "expiry" => text.Replace($"\"expires\": \"{list.Expires.Year}", "\"expires\": \"2999"),

@@ -124,7 +124,7 @@ public sealed class PassphraseTests : IAsyncDisposable
         Dictionary<string, string> variables, params string[] options) =>
         Run(variables, ["key", "passphrase", "--identity", Office.Researcher, .. options]);
 
-    private static (SitePublicKey Signing, string Reader) ReadKeys(string folder, string? passphrase)
+    private static (SigningPublicKey Signing, string Reader) ReadKeys(string folder, string? passphrase)
     {
         using var person = MemberIdentity.Open(new IdentityFolder(folder) { Keys = new KeyFiles(() => passphrase) });
         using var reader = person.ReadReaderKey();

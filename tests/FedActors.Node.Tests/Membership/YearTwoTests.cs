@@ -156,7 +156,7 @@ public sealed class YearTwoTests : IAsyncDisposable
         var file = Encoding.UTF8.GetString(MembersFile.Sign(list, hub.Members.Root, hub.TlsKey));
 
         var body = JsonSerializer.Serialize(new OperatorRequest.PushMembers(file));
-        Assert.That(body, Has.Length.LessThan(OperatorRoutes.LongestBody));
+        Assert.That(body, Has.Length.LessThan(OperatorRoutes.MaxBodyLength));
     }
 
     private void Visit()

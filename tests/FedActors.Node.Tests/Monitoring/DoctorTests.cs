@@ -26,12 +26,12 @@ public sealed class DoctorTests : IAsyncDisposable
     public async Task A_hub_that_can_start_is_ready_and_one_that_runs_is_not_disturbed()
     {
         var file = Hub();
-        Assert.That(await Examine(file), Has.None.Matches<Finding>(finding => finding.Health == Health.Fail));
+        Assert.That(await Examine(file), Has.None.Matches<DoctorFinding>(finding => finding.Health == Health.Fail));
         var node = await _federation.StartHub("");
 
         var findings = await Examine(file);
 
-        Assert.That(findings, Has.None.Matches<Finding>(finding => finding.Health == Health.Fail));
+        Assert.That(findings, Has.None.Matches<DoctorFinding>(finding => finding.Health == Health.Fail));
         Assert.That(Of(findings, "data folder").What, Does.Contain("in use by a running node"));
         Assert.That(Of(findings, "journal").What, Does.Contain("SQLite in WAL mode, every commit is flushed"));
         Assert.That(node.System.WhenTerminated.IsCompleted, Is.False);
@@ -116,7 +116,7 @@ public sealed class DoctorTests : IAsyncDisposable
         File.SetUnixFileMode(office.KeyOf("hub"),
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.OtherRead);
         Assert.That(Code(await Examine(file), "identity"), Is.EqualTo("fail FA-7019"));
-        File.AppendAllText(Path.Combine(office.IdentityOf("hub"), MembersFile.UsualName), "x");
+        File.AppendAllText(Path.Combine(office.IdentityOf("hub"), MembersFile.DefaultName), "x");
         Assert.That(Code(await Examine(file), "identity"), Is.EqualTo("fail FA-7013"));
     }
 
@@ -234,13 +234,13 @@ public sealed class DoctorTests : IAsyncDisposable
 
     private string Hub() => _federation.Office.NodeFile("hub", "hub { }");
 
-    private static Task<IReadOnlyList<Finding>> Examine(string file, string? mark = null) =>
+    private static Task<IReadOnlyList<DoctorFinding>> Examine(string file, string? mark = null) =>
         new Doctor(TimeProvider.System, HospitalTrainers.Load) { ClockMark = mark ?? "/nowhere" }.ExamineAsync(file);
 
-    private static Finding Of(IEnumerable<Finding> findings, string check) =>
+    private static DoctorFinding Of(IEnumerable<DoctorFinding> findings, string check) =>
         findings.First(finding => finding.Check == check);
 
-    private static string Code(IEnumerable<Finding> findings, string check)
+    private static string Code(IEnumerable<DoctorFinding> findings, string check)
     {
         var finding = Of(findings, check);
         return $"{finding.Health.ToString().ToLowerInvariant()} {finding.Code}".TrimEnd();

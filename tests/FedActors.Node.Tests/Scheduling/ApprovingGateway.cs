@@ -9,11 +9,12 @@ namespace FedActors.Node.Tests.Scheduling;
 internal sealed class ApprovingGateway : ReceiveActor
 {
     public ApprovingGateway(
-        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.RequestVerdict, StudyProtocol.RequestVerdict?> change)
+        IActorRef others,
+        Func<GatewayMachine.SendToHospital, StudyProtocol.RequestVerdict, StudyProtocol.RequestVerdict?> change)
     {
-        Receive<GatewayMachine.Say>(say =>
+        Receive<GatewayMachine.SendToHospital>(say =>
         {
-            if (say.Message is not StudyProtocol.AnswersWanted wanted)
+            if (say.Message is not StudyProtocol.AnswersRequested wanted)
             {
                 others.Forward(say);
                 return;
@@ -27,7 +28,7 @@ internal sealed class ApprovingGateway : ReceiveActor
 
     /// <param name="change">Gives another answer than the approval; null for none.</param>
     public static Props Props(
-        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.RequestVerdict,
+        IActorRef others, Func<GatewayMachine.SendToHospital, StudyProtocol.RequestVerdict,
             StudyProtocol.RequestVerdict?>? change = null) =>
         Akka.Actor.Props.Create<ApprovingGateway>(others, change ?? ((_, answer) => answer));
 }

@@ -61,8 +61,8 @@ public sealed class EventDrivenTests : IAsyncDisposable
 
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            FindOfficer(hospital).Decisions.DecideJob(OpenStudy.Usual, "continued", isApproved: true, reason: "");
-            FindOfficer(hospital).Decisions.DecideJob(OpenStudy.Usual, "trained", isApproved: true, reason: "");
+            FindOfficer(hospital).Decisions.DecideJob(OpenStudy.Default, "continued", isApproved: true, reason: "");
+            FindOfficer(hospital).Decisions.DecideJob(OpenStudy.Default, "trained", isApproved: true, reason: "");
         }
 
         await RequireDoneAsync("trained", "continued");
@@ -76,7 +76,7 @@ public sealed class EventDrivenTests : IAsyncDisposable
         await SubmitAsync("reviewed", "analysis = describe, patients = 0");
         await held;
 
-        FindOfficer("paris").Decisions.Release(OpenStudy.Usual, "reviewed");
+        FindOfficer("paris").Decisions.Release(OpenStudy.Default, "reviewed");
 
         await RequireDoneAsync("reviewed");
         _federation.WritePolicy("paris", "minimum-count = 1", hasLedger: false);
@@ -119,8 +119,9 @@ public sealed class EventDrivenTests : IAsyncDisposable
             ScheduledJob job;
             do
             {
-                await Scheduler.Ask<SchedulerProtocol.News>(new SchedulerProtocol.NewsWanted(name), Timeout);
-                var view = await Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), Timeout);
+                await Scheduler.Ask<SchedulerProtocol.JobUpdates>(
+                    new SchedulerProtocol.UpdatesRequested(name), Timeout);
+                var view = await Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), Timeout);
                 job = view.Jobs.Single(one => one.Job.Name == name).Job;
             }
             while (!job.Stage.IsOver());

@@ -20,7 +20,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
     [SetUp]
     public void Start()
     {
-        var identity = ThrowawayConsortium.Of([new("a"), new("b"), new("c")]).Hub;
+        var identity = EphemeralKeys.Of([new("a"), new("b"), new("c")]).Hub;
         var database = new WatchedDatabase(() =>
         {
             Interlocked.Increment(ref _claims);
@@ -39,7 +39,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         Assert.That(ExpectMsg<SchedulerProtocol.NoScheduler>().IsBeginning, Is.False);
 
         _leader.Tell(new LeaderProtocol.Lead());
-        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        _leader.Tell(new SchedulerProtocol.ViewRequested(), TestActor);
 
         Assert.That(ExpectMsg<SchedulerProtocol.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
@@ -58,7 +58,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         away.Set();
         await _leader.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(30));
 
-        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        _leader.Tell(new SchedulerProtocol.ViewRequested(), TestActor);
         Assert.That(ExpectMsg<SchedulerProtocol.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
 
@@ -74,7 +74,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
 
         Advance(TimeSpan.FromMinutes(1));
 
-        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        _leader.Tell(new SchedulerProtocol.ViewRequested(), TestActor);
         Assert.That(ExpectMsg<SchedulerProtocol.NoScheduler>().IsBeginning, Is.False);
         Assert.That(_claims, Is.EqualTo(1));
     }
@@ -99,7 +99,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         answer.Set();
 
         ExpectMsg<LeaderProtocol.Resigned>();
-        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        _leader.Tell(new SchedulerProtocol.ViewRequested(), TestActor);
         Assert.That(ExpectMsg<SchedulerProtocol.NoScheduler>().IsBeginning, Is.False);
     }
 

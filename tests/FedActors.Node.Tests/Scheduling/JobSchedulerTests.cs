@@ -18,7 +18,7 @@ public sealed class JobSchedulerTests : ActorTest
     private static readonly ImmutableArray<HospitalId> Hospitals =
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
-    private readonly PaperStudy _study = new(ThrowawayConsortium.Of(Hospitals).Hub);
+    private readonly PaperStudy _study = new(EphemeralKeys.Of(Hospitals).Hub);
     private TestProbe _gateway = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
     private Func<IActorRef> _open = null!;
@@ -30,7 +30,7 @@ public sealed class JobSchedulerTests : ActorTest
         _gateway = CreateTestProbe();
         hospitals.Open(Sys.ActorOf(ApprovingGateway.Props(_gateway)));
         foreach (var hospital in Hospitals)
-            hospitals.Hear(hospital);
+            hospitals.Receive(hospital);
         var hub = new HubServices(
             hospitals, ActorRefs.Nobody, TimeProvider.System, new HubContext(hospitals, _study.Hub));
         _open = () => Sys.ActorOf(JobScheduler.Props(hub));
@@ -62,7 +62,7 @@ public sealed class JobSchedulerTests : ActorTest
 
         Assert.That(
             Ask<JobProtocol.JobRecords>(
-                new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
+                new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsRequested())).Committed,
             Is.Empty);
 
         var reader = LastSender;
@@ -80,7 +80,7 @@ public sealed class JobSchedulerTests : ActorTest
         _scheduler = _open();
 
         // The Coordinator answers the scheduler before it answers this question.
-        Ask<JobProtocol.JobRecords>(new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted()));
+        Ask<JobProtocol.JobRecords>(new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsRequested()));
         Assert.That(Jobs()[0].Progress?.Committed, Is.EqualTo(0));
     }
 
@@ -89,7 +89,7 @@ public sealed class JobSchedulerTests : ActorTest
     {
         // The other jobs wait for the model of the first, so they do not begin.
         Submit("first");
-        for (var job = 1; job < PersonQuota.MostUnfinished; job++)
+        for (var job = 1; job < UserQuota.MaxUnfinished; job++)
             _scheduler.Tell(Sign($"j{job}"), ActorRefs.Nobody);
 
         Assert.That(
@@ -102,14 +102,14 @@ public sealed class JobSchedulerTests : ActorTest
 
     private void Submit(string job) => Accepted(_study.Sign(SmallFederation.JobText(job)));
 
-    private void ExpectBeginning(string job) => _gateway.FishForMessage<GatewayMachine.Say>(
-        say => (say.Message as KeyProtocol.HelloWanted)?.Id.Job == $"study.{job}");
+    private void ExpectBeginning(string job) => _gateway.FishForMessage<GatewayMachine.SendToHospital>(
+        say => (say.Message as KeyProtocol.AnnouncementRequested)?.Id.Job == $"study.{job}");
 
     private void Accepted(object command) =>
         Assert.That(Ask<SchedulerProtocol.CommandAccepted>(command).WasNew, Is.True);
 
     private ImmutableArray<SchedulerProtocol.JobView> Jobs() =>
-        Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs;
+        Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested()).Jobs;
 
     private IEnumerable<JobStage> Stages() => Jobs().Select(job => job.Stage);
 

@@ -17,7 +17,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private static readonly ImmutableArray<HospitalId> Hospitals =
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
-    private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Hospitals);
+    private readonly EphemeralKeys _keys = EphemeralKeys.Of(Hospitals);
     private TestProbe _gateway = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
@@ -28,9 +28,9 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), Clock);
         var approving = Sys.ActorOf(ApprovingGateway.Props(_gateway));
         hospitals.Open(approving);
-        var study = new PaperStudy(_consortium.Hub);
+        var study = new PaperStudy(_keys.Hub);
         foreach (var hospital in Hospitals)
-            hospitals.Hear(hospital);
+            hospitals.Receive(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
             new HubServices(hospitals, ActorRefs.Nobody, Clock, new HubContext(hospitals, study.Hub))));
         await _scheduler.Ask<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(study.Signed));
@@ -39,9 +39,9 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         _scheduler.Tell(study.Sign(job), TestActor);
         // The scheduler writes the job before it asks the hospitals and sets its timer.
         // Only a reply waits for that write.
-        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
+        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), TimeSpan.FromSeconds(10));
         await Received(approving);
-        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
+        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), TimeSpan.FromSeconds(10));
         Advance(TimeSpan.FromSeconds(1));
         ExpectMsg<SchedulerProtocol.CommandAccepted>();
         foreach (var hospital in Hospitals)
@@ -67,7 +67,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         Answer(Hospitals[1]);
 
         // The scheduler writes the head before it goes on. Only a reply waits for that write.
-        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
+        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewRequested(), TimeSpan.FromSeconds(10));
         Advance(TimeSpan.FromSeconds(10));
 
         Assert.That(OfferedTo(Hospitals[1]).Ledgers.Single().Head.Sequence, Is.EqualTo(7));
@@ -87,13 +87,13 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private void Answer(HospitalId hospital, params SignedLedgerHead[] heads) =>
         _scheduler.Tell(new WitnessProtocol.LedgersRemembered(hospital, [.. heads]), TestActor);
 
-    private KeyProtocol.HelloWanted OfferedTo(HospitalId hospital) =>
-        Hospitals.ToDictionary(each => each, Told<KeyProtocol.HelloWanted>)[hospital];
+    private KeyProtocol.AnnouncementRequested OfferedTo(HospitalId hospital) =>
+        Hospitals.ToDictionary(each => each, Told<KeyProtocol.AnnouncementRequested>)[hospital];
 
     private TMessage Told<TMessage>(HospitalId hospital) =>
-        (TMessage)_gateway.ExpectMsg<GatewayMachine.Say>(say => say.Hospital == hospital).Message;
+        (TMessage)_gateway.ExpectMsg<GatewayMachine.SendToHospital>(say => say.Hospital == hospital).Message;
 
     private SignedLedgerHead HeadOf(HospitalId hospital, long record) => SignedLedgerHead.By(
-        _consortium.SecurityOf(hospital).Key, hospital, "ward",
+        _keys.SecurityOf(hospital).Key, hospital, "ward",
         new LedgerHead(record, Digest.Of(BitConverter.GetBytes(record)), default));
 }

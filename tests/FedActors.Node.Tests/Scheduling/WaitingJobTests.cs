@@ -30,10 +30,10 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         _gateway = Sys.ActorOf(
             ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
-        _study = new PaperStudy(ThrowawayConsortium.Of(_members).Hub);
+        _study = new PaperStudy(EphemeralKeys.Of(_members).Hub);
         _hospitals = new RemoteHospitals(() => _members, Timeout, Clock);
         _hospitals.Open(_gateway);
-        Hear();
+        Receive();
         var hub = new HubServices(_hospitals, ActorRefs.Nobody, Clock, new HubContext(_hospitals, _study.Hub));
         _scheduler = Sys.ActorOf(JobScheduler.Props(hub));
         _scheduler.Tell(new SchedulerProtocol.Propose(_study.Signed), TestActor);
@@ -87,7 +87,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await SubmitAsync("small");
 
         Advance(TimeSpan.FromHours(1));
-        Hear();
+        Receive();
         await LookAsync();
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
         Assert.That(Jobs()[0].Job.Reason, Does.Contain("It waits for the officer"));
@@ -140,10 +140,10 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await Received(_scheduler);
     }
 
-    private void Hear()
+    private void Receive()
     {
         foreach (var hospital in _members.Remove(Rome))
-            _hospitals.Hear(hospital);
+            _hospitals.Receive(hospital);
     }
 
     private async Task<SchedulerProtocol.CommandAccepted> SubmitAsync(
@@ -159,7 +159,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
 
     private ImmutableArray<SchedulerProtocol.JobView> Jobs()
     {
-        _scheduler.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        _scheduler.Tell(new SchedulerProtocol.ViewRequested(), TestActor);
         return ExpectMsg<SchedulerProtocol.View>().Jobs;
     }
 }

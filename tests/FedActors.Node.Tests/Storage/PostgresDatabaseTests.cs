@@ -33,7 +33,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     [SetUp]
     public void CreateDatabase() => _server.CreateDatabase(_database);
 
-    private PostgresPlan Plan => _server.Plan(_database);
+    private PostgresOptions Plan => _server.Plan(_database);
 
     [Test]
     public void A_wrong_password_is_reported_as_a_refused_login()

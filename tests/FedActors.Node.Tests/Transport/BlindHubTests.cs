@@ -14,7 +14,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Simulation.Rehearsals;
-using KeptFile = FedActors.Hospital.Sessions.KeptFile;
+using KeptFile = FedActors.Hospital.Sessions.JobFileKind;
 
 namespace FedActors.Node.Tests.Transport;
 
@@ -55,7 +55,7 @@ public sealed class BlindHubTests : IAsyncDisposable
         {
             if (offered.Previous is not null)
                 lock (keys)
-                    keys.Import(OpenFiles("berlin").Read(Job, KeptFile.Keys)?[0] ?? []);
+                    keys.Import(OpenFiles("berlin").Read(Job, JobFileKind.Keys)?[0] ?? []);
             return offered;
         };
         Assert.That((await RunAsync()).Stage, Is.EqualTo(JobStage.Done));
@@ -146,14 +146,14 @@ public sealed class BlindHubTests : IAsyncDisposable
             var key = keys.Find(sum.Offer.KeyId)!;
             var round = history.Plan(sum.Offer.Participants);
             var shape = history.Describe(round);
-            var words = new Seal(key, sum.Offer, shape).Open(sum)!;
+            var words = new SumCipher(key, sum.Offer, shape).Open(sum)!;
             history = history.Update(sum, words.ToArray())!;
-            secrets[$"the sum of {id}"] = words[..round.Code.Bytes];
+            secrets[$"the sum of {id}"] = words[..round.Encoding.Bytes];
             secrets[$"the plan of {id}"] = shape.Plan.ToBytes();
             secrets[$"the state after {id}"] = history.State.Hash.ToBytes();
         }
 
-        var kept = OutcomeJson.Read<KeptResult>(OpenFiles("berlin").Read(Job, KeptFile.Result)![0])!;
+        var kept = OutcomeJson.Read<StoredResult>(OpenFiles("berlin").Read(Job, JobFileKind.Result)![0])!;
         secrets["the job key"] = keys.Find(ListSums().First().Offer.KeyId)!.Span.ToArray();
         secrets["the key of the result"] = kept.Key;
         secrets["the result"] = JobOutcome.Parse(kept.Outcome)!.Result!;

@@ -22,7 +22,7 @@ namespace FedActors.Node.Tests.Transport;
 [Category("Slow")]
 public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faulty-journal.recovery-event-timeout = 2d")
 {
-    private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(300);
 
     // Time also passes while other threads train and mask. On a busy machine, a job took half an hour of it.
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
@@ -39,7 +39,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         plan = plan with { Train = plan.Train with { Model = Large } };
         var sites = Plans.Sites(3);
         ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
-        var consortium = ThrowawayConsortium.Of(cohort);
+        var consortium = EphemeralKeys.Of(cohort);
         var hospitals = new RemoteHospitals(() => cohort, Timeout, Clock);
         var files = new HospitalFiles(Path.GetTempPath());
         var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
@@ -56,7 +56,8 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         {
             var security = consortium.SecurityOf(site.Hospital);
             var own =
-                new HospitalSite(site.Hospital, site.ToData(), security, Plans.OnlyTraining) { FixedPermit = permit };
+                new HospitalSite(
+                    site.Hospital, site.ToData(), security, Plans.OnlyTraining) { FixedAuthorization = permit };
             stores.Add(own.Store);
             var agent = Sys.ActorOf(HospitalAgent.Props(own));
             var line = new LocalHub(gateway, files, site.Hospital).Disturb((ulong)(10 * seed + index), disturbed);
@@ -72,7 +73,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         Assert.That(told[^1], Is.InstanceOf<JobProtocol.JobFinished>(), string.Join(Environment.NewLine, told));
         Assert.That(told.OfType<JobProtocol.RoundReported>().Select(round => round.Record.Id.Round),
             Is.EqualTo(Enumerable.Range(1, plan.Train.Training.Rounds)));
-        Assert.That(stores.Select(store => Digest.Of(store.Read("study.small", KeptFile.Model)![0])),
+        Assert.That(stores.Select(store => Digest.Of(store.Read("study.small", JobFileKind.Model)![0])),
             Is.All.EqualTo(await UndisturbedAsync(plan, sites)));
         TestContext.Progress.WriteLine(
             $"Lost questions, repeated questions, lost answers: {string.Join(", ", disturbed)}");
@@ -85,7 +86,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     {
         actors[0].Tell(start, TestActor);
         var told = new List<object>();
-        for (var passed = TimeSpan.Zero; passed < Timeout; passed += Rhythm)
+        for (var passed = TimeSpan.Zero; passed < Timeout; passed += Interval)
         {
             do
             {
@@ -103,7 +104,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
                 if (message is JobProtocol.JobWaits)
                     actors[0].Tell(start, TestActor);
             }
-            Advance(Rhythm);
+            Advance(Interval);
         }
         Assert.Fail($"The job did not end in {Timeout}. It said: {string.Join("; ", told)}");
         return told;

@@ -112,7 +112,7 @@ public sealed class FileTransferTests : ActorTest
     private HubClient ClientOf(string site)
     {
         var identity = _office.Open(site);
-        var client = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), _clock);
+        var client = new HubClient(identity, [identity.HubAddress], new ProxyOptions(null, "", ""), _clock);
         _open.AddRange([client, identity]);
         return client;
     }

@@ -53,7 +53,7 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var berlin = await Connect("berlin");
         await AssertServed(berlin);
-        var silent = Enumerable.Range(0, HospitalPort.MostUnproven + 10)
+        var silent = Enumerable.Range(0, HospitalPort.MaxUnproven + 10)
             .Select(_ => new TcpClient("127.0.0.1", _port.Port)).ToList();
 
         await using var paris = await Connect("paris");
@@ -68,7 +68,7 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var paris = await Connect("paris");
         var flood = new List<SslStream>();
-        while (flood.Count <= HospitalPort.MostOfOneHospital)
+        while (flood.Count <= HospitalPort.MaxOfOneHospital)
         {
             flood.Add(await Connect("berlin"));
             await AssertServed(flood[^1]);
@@ -83,10 +83,10 @@ public sealed class HospitalPortTests : ActorTest
     [Test]
     public void A_node_that_does_not_lead_survives_a_revocation()
     {
-        var hub = ThrowawayConsortium.Of([new("a"), new("b"), new("c")]).Hub;
+        var hub = EphemeralKeys.Of([new("a"), new("b"), new("c")]).Hub;
         var gateway = ActorOfAsTestActorRef<HospitalGateway>(HospitalGateway.Props(hub, TimeProvider.System, _files));
 
-        Assert.That(() => gateway.Receive(new MembersWatch.Changed([new HospitalId("a")])), Throws.Nothing);
+        Assert.That(() => gateway.Receive(new MembersFileWatcher.Changed([new HospitalId("a")])), Throws.Nothing);
     }
 
     [Test]
@@ -95,7 +95,7 @@ public sealed class HospitalPortTests : ActorTest
         var errors = CreateTestProbe();
         Sys.EventStream.Subscribe(errors, typeof(Error));
         using var identity = _office.Open("berlin");
-        using var berlin = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), _clock);
+        using var berlin = new HubClient(identity, [identity.HubAddress], new ProxyOptions(null, "", ""), _clock);
         var hello = new SessionProtocol.SessionHello(new HospitalId("berlin"), Digest.Of([1]));
 
         var answer = berlin.AskAsync(hello, TimeSpan.FromMinutes(1), CancellationToken.None);
@@ -204,7 +204,7 @@ public sealed class HospitalPortTests : ActorTest
         static async Task<string> FaultOf(MemberIdentity identity, int port)
         {
             using var client = new HubClient(
-                identity, [new HostPort("127.0.0.1", port)], new ProxyPlan(null, "", ""), TimeProvider.System);
+                identity, [new HostPort("127.0.0.1", port)], new ProxyOptions(null, "", ""), TimeProvider.System);
             try
             {
                 await client.AskAsync(
@@ -251,8 +251,8 @@ public sealed class HospitalPortTests : ActorTest
     private HttpClient CreateClient(string member)
     {
         using var identity = _office.Open(member);
-        var own = new OwnCertificate(identity).Newest.TargetCertificate;
-        return HubTls.CreateClient(() => own, _identity.Members.Root, _ => true, ProxyPlan.OfSystem);
+        var own = new LocalCertificate(identity).Newest.TargetCertificate;
+        return HubTls.CreateClient(() => own, _identity.Members.Root, _ => true, ProxyOptions.OfSystem);
     }
 
     // See proc_net_tcp.txt of Linux. The state 01 is "established", and the timer 02 is that of keep-alive.

@@ -65,7 +65,7 @@ public sealed class ProxyTests : IAsyncDisposable
             await StartProxy("");
         using var client = new HubClient(
             _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
-            new ProxyPlan(new Uri($"http://user:secret407@127.0.0.1:{_port}"), "", ""), TimeProvider.System);
+            new ProxyOptions(new Uri($"http://user:secret407@127.0.0.1:{_port}"), "", ""), TimeProvider.System);
 
         var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(
             new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default))!;
@@ -82,7 +82,7 @@ public sealed class ProxyTests : IAsyncDisposable
         proxy.Start();
         using var client = new HubClient(
             _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
-            new ProxyPlan(new Uri($"http://127.0.0.1:{_port}"), "bob", ""), TimeProvider.System);
+            new ProxyOptions(new Uri($"http://127.0.0.1:{_port}"), "bob", ""), TimeProvider.System);
         var asked = client.AskAsync(
             new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default);
 
@@ -109,7 +109,7 @@ public sealed class ProxyTests : IAsyncDisposable
         await StartProxy("");
         using var client = new HubClient(
             _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
-            new ProxyPlan(new Uri($"https://127.0.0.1:{_port}"), "", ""), TimeProvider.System);
+            new ProxyOptions(new Uri($"https://127.0.0.1:{_port}"), "", ""), TimeProvider.System);
 
         var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(
             new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(2), default))!;

@@ -156,11 +156,11 @@ public sealed class RedTeamTests : IAsyncDisposable
     {
         yield return ("a message signed by the wrong hospital", attacker =>
         {
-            using var key = SiteKey.Own(ECDsa.Create(ECCurve.NamedCurves.nistP256));
+            using var key = SigningKey.Own(ECDsa.Create(ECCurve.NamedCurves.nistP256));
             var forger = new SessionEndpoint(madrid.Sent[0].Session, Madrid, isHospital: true, key, key.Public,
                 1 << 20);
             IWireMessage[] forged =
-                [new SessionProtocol.Attach(default), Declined(Madrid), new SessionProtocol.Pulse(long.MaxValue)];
+                [new SessionProtocol.Attach(default), Declined(Madrid), new SessionProtocol.Heartbeat(long.MaxValue)];
             foreach (var message in forged)
                 Send(attacker, forger.Seal(1, WireSerializer.ManifestOf(message), WireSerializer.Write(message)));
         }
@@ -224,7 +224,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         await line.ProveAlive(kind);
 
         X509Certificate2 Leaf(string name, ECDsa own, DateTimeOffset at) =>
-            Certificates.NewLeaf(name, SitePublicKey.Of(own), false, root, at, TimeSpan.FromDays(1));
+            Certificates.NewLeaf(name, SigningPublicKey.Of(own), false, root, at, TimeSpan.FromDays(1));
     }
 
     [Test]
@@ -277,7 +277,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.False);
         // An unreadable members file does not change which sites are admitted.
-        File.WriteAllText(Path.Combine(office.IdentityOf("hub"), MembersFile.UsualName), "{}");
+        File.WriteAllText(Path.Combine(office.IdentityOf("hub"), MembersFile.DefaultName), "{}");
         await damaged;
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.False);

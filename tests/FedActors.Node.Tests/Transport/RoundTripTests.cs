@@ -64,7 +64,7 @@ public sealed class RoundTripTests : IAsyncDisposable
         return answers.GroupBy(answer => answer.Hospital).Max(own => own.Sum(CountRequests));
 
         static int CountRequests(IRoundAnswer answer) =>
-            answer is RoundProtocol.SumsWanted or RoundProtocol.Upload { Vector.Words.IsLarge: true } ? 2 : 1;
+            answer is RoundProtocol.SumsRequested or RoundProtocol.Upload { Vector.Words.IsLarge: true } ? 2 : 1;
     }
 
     private static IEnumerable<IWireMessage?> ListMessages(TappedHub tap) =>

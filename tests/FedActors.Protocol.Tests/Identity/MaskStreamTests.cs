@@ -103,7 +103,7 @@ public class MaskStreamTests
     public void All_cores_give_the_bits_of_one([Values(32, 64)] int bits)
     {
         var random = new TestRandom(4);
-        var alone = random.Next(2 * Tiles.Bytes + 8);
+        var alone = random.Next(2 * ParallelChunks.Bytes + 8);
         var together = (byte[])alone.Clone();
         var keys = random.Next(3 * MaskStream.KeySize);
         bool[] subtract = [false, true, false];

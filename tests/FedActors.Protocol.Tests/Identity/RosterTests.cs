@@ -6,9 +6,9 @@ namespace FedActors.Protocol.Tests.Identity;
 
 public class RosterTests
 {
-    private static readonly SitePublicKey[] Keys =
+    private static readonly SigningPublicKey[] Keys =
         [.. Enumerable.Range(0, 4).Select(
-            _ => { using var key = SiteKey.Create(SecureRandomSource.Instance); return key.Public; })];
+            _ => { using var key = SigningKey.Create(SecureRandomSource.Instance); return key.Public; })];
 
     [Test]
     public void The_hash_depends_on_the_keys_of_hub_and_round_and_not_on_other_members()
@@ -34,7 +34,8 @@ public class RosterTests
     public void A_stranger_has_no_key() =>
         Assert.That(Roster(Keys[0], ("a", Keys[1])).KeyOf(new HospitalId("b")), Is.Null);
 
-    private static Roster Roster(SitePublicKey coordinator, params (string Name, SitePublicKey Key)[] hospitals) =>
+    private static Roster Roster(
+        SigningPublicKey coordinator, params (string Name, SigningPublicKey Key)[] hospitals) =>
         new(coordinator, hospitals.Select(
             hospital => KeyValuePair.Create(new HospitalId(hospital.Name), hospital.Key)));
 }

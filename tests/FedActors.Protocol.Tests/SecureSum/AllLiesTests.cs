@@ -63,8 +63,8 @@ public sealed class AllLiesTests
     {
         private readonly Consortium _consortium;
         private readonly Story[] _stories;
-        private readonly Offer _guarded;
-        private readonly Offer _direct;
+        private readonly RoundOffer _guarded;
+        private readonly RoundOffer _direct;
         private readonly AttemptKeys _guardedKeys;
         private readonly AttemptKeys _directKeys;
         private readonly Dictionary<HospitalId, GuardedAttempt> _attempts = [];
@@ -83,7 +83,7 @@ public sealed class AllLiesTests
             _attempts[Colluder] = new GuardedAttempt(_guardedKeys, [], note: null, SecureRandomSource.Instance);
             foreach (var story in stories)
                 Begin(story);
-            var signatures = stories.Where(story => story.IsGuarded).SelectMany(UploadAndSign).ToList();
+            var signatures = stories.Where(description => description.IsGuarded).SelectMany(UploadAndSign).ToList();
             foreach (var story in stories.Where(story => story.IsGuarded))
                 CollectShares(story, signatures);
         }

@@ -105,7 +105,7 @@ public sealed class ColluderTests : IDisposable
         int assumed, bool isSplit)
     {
         using var six = new Consortium(6);
-        six.Shape = six.Shape with { Thresholds = Thresholds.Choose(6, least: 3, assumed) };
+        six.Shape = six.Shape with { Thresholds = Thresholds.Choose(6, min: 3, assumed) };
         var play = new GuardedPlay(six);
         foreach (var id in six.Ids)
             play.Upload(id, six.Ids);
@@ -129,6 +129,6 @@ public sealed class ColluderTests : IDisposable
         return play;
     }
 
-    private (Seal Seal, Upload Upload) MaskWithSeal(HospitalId id, Offer offer) =>
+    private (SumCipher Seal, Upload Upload) MaskWithSeal(HospitalId id, RoundOffer offer) =>
         (_consortium.CreateSeal(id, offer), _consortium.Mask(id, offer));
 }

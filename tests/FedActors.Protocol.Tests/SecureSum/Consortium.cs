@@ -58,10 +58,10 @@ internal sealed class Consortium : IDisposable
     public KeyExchange Greet(HospitalId id, int lastRound = 0) =>
         new(Signers[id], Job, lastRound, reviews: false, ledger: null);
 
-    public KeyProtocol.Keys Answer(KeyExchange exchange, IEnumerable<Hello> hellos)
+    public KeyProtocol.Keys Answer(KeyExchange exchange, IEnumerable<KeyAnnouncement> announcements)
     {
-        var id = exchange.Hello.Hospital;
-        return exchange.Answer(new KeyProtocol.Members(FirstRound, [.. hellos]), Ids, Keys[id], Signers[id]);
+        var id = exchange.Announcement.Hospital;
+        return exchange.Answer(new KeyProtocol.Members(FirstRound, [.. announcements]), Ids, Keys[id], Signers[id]);
     }
 
     public void BeginGeneration(ImmutableArray<HospitalId> members, int lastRound = 0) =>
@@ -70,8 +70,8 @@ internal sealed class Consortium : IDisposable
     public void BeginGeneration(ImmutableArray<HospitalId> members, Func<HospitalId, int> lastRound)
     {
         var exchanges = members.Select(id => Greet(id, lastRound(id))).ToList();
-        var parcels = exchanges.SelectMany(own => Answer(own, exchanges.Select(one => one.Hello)).Parcels)
-            .ToLookup(parcel => parcel.To);
+        var parcels = exchanges.SelectMany(own => Answer(own, exchanges.Select(one => one.Announcement)).Envelopes)
+            .ToLookup(envelope => envelope.To);
         foreach (var (id, exchange) in members.Zip(exchanges))
         {
             Generations[id] = exchange.Complete([.. parcels[id]], Keys[id], Signers[id]);
@@ -81,27 +81,28 @@ internal sealed class Consortium : IDisposable
     }
 
     /// <summary>The next offer to all members of the first hospital's key generation.</summary>
-    public Offer MakeOffer(bool isGuarded = false)
+    public RoundOffer MakeOffer(bool isGuarded = false)
     {
         var generation = Generations[Ids[0]];
-        return new Offer(FirstRound, generation.Id, generation.KeyId, ++_serial, isGuarded, Ids, generation.Members);
+        return new RoundOffer(
+            FirstRound, generation.Id, generation.KeyId, ++_serial, isGuarded, Ids, generation.Members);
     }
 
-    public Seal CreateSeal(HospitalId id, Offer offer) => new(Keys[id].Find(offer.KeyId)!, offer, Shape);
+    public SumCipher CreateSeal(HospitalId id, RoundOffer offer) => new(Keys[id].Find(offer.KeyId)!, offer, Shape);
 
-    public AttemptKeys Use(HospitalId id, Offer offer) => Generations[id].Use(offer, CreateSeal(id, offer));
+    public AttemptKeys Use(HospitalId id, RoundOffer offer) => Generations[id].Use(offer, CreateSeal(id, offer));
 
-    public Upload Mask(HospitalId id, Offer offer, long[]? values = null, SignedLedgerHead? note = null) =>
+    public Upload Mask(HospitalId id, RoundOffer offer, long[]? values = null, SignedLedgerHead? note = null) =>
         Use(id, offer).MaskDirectly(Encode(values ?? ValuesOf(id)), note);
 
-    public GuardedAttempt Guard(HospitalId id, Offer offer, long[]? values = null) =>
+    public GuardedAttempt Guard(HospitalId id, RoundOffer offer, long[]? values = null) =>
         new(Use(id, offer), Encode(values ?? ValuesOf(id)), note: null, Signers[id].Random);
 
     /// <summary>The sum of a direct attempt.</summary>
-    public SealedSum AddDirectly(Offer offer, Func<HospitalId, long[]>? values = null) =>
+    public SealedSum AddDirectly(RoundOffer offer, Func<HospitalId, long[]>? values = null) =>
         Add(offer, [.. offer.Invited.Select(id => Mask(id, offer, values?.Invoke(id)))]);
 
-    public SealedSum Add(Offer offer, IReadOnlyList<Upload> uploads, Unmasking? masks = null)
+    public SealedSum Add(RoundOffer offer, IReadOnlyList<Upload> uploads, UnmaskingKeys? masks = null)
     {
         var sum = new VectorSum(Shape.WordBits, Shape.Bytes);
         foreach (var upload in uploads)
@@ -115,7 +116,7 @@ internal sealed class Consortium : IDisposable
     public long[]? Open(SealedSum sum) => CreateSeal(Ids[0], sum.Offer).Open(sum) is { } words ? Decode(words) : null;
 
     /// <summary>What the hub reads with a colluder's job key: the words of uploads without their pads.</summary>
-    public long[] RemovePads(params IEnumerable<(Seal Seal, Upload Upload)> uploads)
+    public long[] RemovePads(params IEnumerable<(SumCipher Seal, Upload Upload)> uploads)
     {
         var words = new byte[Shape.Bytes];
         using var pads = new Masks();

@@ -48,7 +48,7 @@ public sealed class ForgedSumTests : IDisposable
     {
         var offer = _consortium.MakeOffer();
         var sum = _consortium.AddDirectly(offer);
-        Offer[] others =
+        RoundOffer[] others =
         [
             offer with { Serial = offer.Serial + 1 },
             offer with { Id = offer.Id with { Attempt = 2 } },
@@ -139,7 +139,7 @@ public sealed class ForgedSumTests : IDisposable
         Assert.That(Ids[..4].Select(id => FindLastRound(id, aside)), Is.All.EqualTo(1));
     }
 
-    private int FindLastRound(HospitalId id, Offer offer) => Enumerable.Range(1, 9).Last(
+    private int FindLastRound(HospitalId id, RoundOffer offer) => Enumerable.Range(1, 9).Last(
         round => _consortium.Keys[id].FindValid(offer with { Id = offer.Id with { Round = round } }) is not null);
 
     private static IEnumerable<ByteString> FlipEachBit(ByteString bytes)

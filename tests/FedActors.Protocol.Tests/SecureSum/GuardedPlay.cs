@@ -19,7 +19,7 @@ internal sealed class GuardedPlay
         Attempts = Offer.Invited.ToDictionary(id => id, id => consortium.Guard(id, Offer, values?.Invoke(id)));
     }
 
-    public Offer Offer { get; }
+    public RoundOffer Offer { get; }
 
     public Dictionary<HospitalId, GuardedAttempt> Attempts { get; }
 
@@ -49,7 +49,7 @@ internal sealed class GuardedPlay
         var uploads = survivors.Select(id => Upload(id, dealers)).ToList();
         var signatures = survivors[..left[2]].Select(id => Sign(id, survivors)).ToList();
         var responses = survivors[..left[3]].Select(id => Release(id, signatures)).Select(change ?? (same => same));
-        var masks = new Unmasking(
+        var masks = new UnmaskingKeys(
             Offer.Invited, [.. dealers.Select(id => Attempts[id].Deal.Dealer)], survivors,
             _consortium.Shape.Thresholds.Quorum, [.. responses]);
         return _consortium.Add(Offer, uploads, masks);

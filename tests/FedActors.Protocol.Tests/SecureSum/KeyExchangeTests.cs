@@ -20,7 +20,7 @@ public sealed class KeyExchangeTests : IDisposable
 
     private ImmutableArray<HospitalId> Ids => _consortium.Ids;
 
-    private ImmutableArray<Hello> Hellos => [.. _exchanges.Select(exchange => exchange.Hello)];
+    private ImmutableArray<KeyAnnouncement> Announcements => [.. _exchanges.Select(exchange => exchange.Announcement)];
 
     public void Dispose() => _consortium.Dispose();
 
@@ -28,76 +28,76 @@ public sealed class KeyExchangeTests : IDisposable
     public void A_key_that_the_hub_has_swapped_is_refused([Values] bool isCurve)
     {
         using var own = HybridKey.Draw(SecureRandomSource.Instance);
-        var key = Hellos[0].Key;
+        var key = Announcements[0].Key;
         key = isCurve ? key with { Curve = own.Public.Curve } : key with { Lattice = own.Public.Lattice };
 
-        Assert.That(() => Answer(Hellos.SetItem(0, Hellos[0] with { Key = key })),
+        Assert.That(() => Answer(Announcements.SetItem(0, Announcements[0] with { Key = key })),
             Refusal.Of(SumFaults.SecaggBadSignature));
     }
 
     [Test]
     public void The_hub_can_change_neither_the_last_round_nor_the_review_of_a_hospital()
     {
-        Hello[] changed = [Hellos[0] with { LastRound = 9 }, Hellos[0] with { Reviews = true }];
+        KeyAnnouncement[] changed = [Announcements[0] with { LastRound = 9 }, Announcements[0] with { Reviews = true }];
 
         foreach (var hello in changed)
-            Assert.That(() => Answer(Hellos.SetItem(0, hello)), Refusal.Of(SumFaults.SecaggBadSignature));
+            Assert.That(() => Answer(Announcements.SetItem(0, hello)), Refusal.Of(SumFaults.SecaggBadSignature));
     }
 
     [Test]
     public void A_hello_for_another_job_is_refused()
     {
-        var foreign = (Hellos[0] with { Job = Digest.Of("other"u8) }).SignedBy(_consortium.Signers[Ids[0]].Key);
+        var foreign = (Announcements[0] with { Job = Digest.Of("other"u8) }).SignedBy(_consortium.Signers[Ids[0]].Key);
 
-        Assert.That(() => Answer(Hellos.SetItem(0, foreign)), Refusal.Of(SumFaults.SecaggBadSignature));
+        Assert.That(() => Answer(Announcements.SetItem(0, foreign)), Refusal.Of(SumFaults.SecaggBadSignature));
     }
 
     [Test]
     public void A_member_outside_the_study_or_a_doubled_member_is_refused()
     {
-        var members = new KeyProtocol.Members(Consortium.FirstRound, Hellos);
+        var members = new KeyProtocol.Members(Consortium.FirstRound, Announcements);
 
         Assert.That(() => _exchanges[1].Answer(members, Ids[..3], new JobKeys(), _consortium.Signers[Ids[1]]),
             Refusal.Of(SumFaults.SecaggNotInvited));
-        Assert.That(() => Answer(Hellos.Add(Hellos[^1])), Refusal.Of(SumFaults.SecaggNotInvited));
+        Assert.That(() => Answer(Announcements.Add(Announcements[^1])), Refusal.Of(SumFaults.SecaggNotInvited));
     }
 
     [Test]
     public void An_old_hello_of_the_hospital_itself_is_refused() => Assert.That(
         () =>
-            Answer(Hellos.SetItem(1, _consortium.Generations[Ids[1]].Hellos[1])), Refusal.Of(
+            Answer(Announcements.SetItem(1, _consortium.Generations[Ids[1]].Announcements[1])), Refusal.Of(
                 SumFaults.SecaggOwnKeyAltered));
 
     [Test]
     public void An_old_hello_of_another_hospital_gives_no_generation()
     {
-        Answer(Hellos.SetItem(0, _consortium.Generations[Ids[0]].Hellos[0]));
+        Answer(Announcements.SetItem(0, _consortium.Generations[Ids[0]].Announcements[0]));
 
-        Assert.That(() => Complete(CollectParcels()), Refusal.Of(SumFaults.SecaggBadSignature));
+        Assert.That(() => Complete(CollectEnvelopes()), Refusal.Of(SumFaults.SecaggBadSignature));
     }
 
     [Test]
     public void A_hello_serves_one_list_of_members()
     {
-        var first = Answer(Hellos);
+        var first = Answer(Announcements);
 
-        Assert.That(Answer(Hellos), Is.SameAs(first));
-        Assert.That(() => Answer(Hellos[..3]), Refusal.Of(SumFaults.SecaggEquivocation));
+        Assert.That(Answer(Announcements), Is.SameAs(first));
+        Assert.That(() => Answer(Announcements[..3]), Refusal.Of(SumFaults.SecaggEquivocation));
     }
 
     [Test]
     public void An_generation_needs_the_keys_of_every_member()
     {
-        Answer(Hellos);
+        Answer(Announcements);
 
-        Assert.That(() => Complete(CollectParcels()[..2]), Refusal.Of(SumFaults.SecaggViewMismatch));
+        Assert.That(() => Complete(CollectEnvelopes()[..2]), Refusal.Of(SumFaults.SecaggViewMismatch));
     }
 
     [Test]
     public void A_first_member_that_names_another_key_than_it_sends_is_refused([Values] bool isOldKey)
     {
-        var generation = Answer(Hellos).Generation;
-        var parcels = CollectParcels();
+        var generation = Answer(Announcements).Generation;
+        var parcels = CollectEnvelopes();
         var id = isOldKey ? _consortium.Generations[Ids[0]].KeyId : Digest.Of("no key"u8);
         var lie = (parcels[0] with { KeyId = id }).SignedBy(_consortium.Signers[Ids[0]].Key, generation);
 
@@ -107,12 +107,12 @@ public sealed class KeyExchangeTests : IDisposable
     [Test]
     public void A_signed_key_that_is_no_key_is_refused([Values] bool isCurve)
     {
-        var key = Hellos[0].Key;
+        var key = Announcements[0].Key;
         var ones = new ByteString([.. Enumerable.Repeat((byte)0xFF, isCurve ? key.Curve.Length : key.Lattice.Length)]);
         key = isCurve ? key with { Curve = ones } : key with { Lattice = ones };
-        var hello = (Hellos[0] with { Key = key }).SignedBy(_consortium.Signers[Ids[0]].Key);
+        var hello = (Announcements[0] with { Key = key }).SignedBy(_consortium.Signers[Ids[0]].Key);
 
-        Assert.That(() => Answer(Hellos.SetItem(0, hello)), Refusal.Of(SumFaults.SecaggBadKey));
+        Assert.That(() => Answer(Announcements.SetItem(0, hello)), Refusal.Of(SumFaults.SecaggBadKey));
     }
 
     [Test]
@@ -140,14 +140,16 @@ public sealed class KeyExchangeTests : IDisposable
     }
 
     // The second hospital is the victim.
-    private KeyProtocol.Keys Answer(ImmutableArray<Hello> hellos) => _consortium.Answer(_exchanges[1], hellos);
+    private KeyProtocol.Keys Answer(ImmutableArray<KeyAnnouncement> announcements) =>
+        _consortium.Answer(_exchanges[1], announcements);
 
-    private ImmutableArray<KeyParcel> CollectParcels() =>
+    private ImmutableArray<KeyEnvelope> CollectEnvelopes() =>
     [
-        .. _exchanges.Except([_exchanges[1]]).SelectMany(exchange => _consortium.Answer(exchange, Hellos).Parcels)
-            .Where(parcel => parcel.To == Ids[1]),
+        .. _exchanges.Except([_exchanges[1]])
+        .SelectMany(exchange => _consortium.Answer(exchange, Announcements).Envelopes)
+            .Where(envelope => envelope.To == Ids[1]),
     ];
 
-    private KeyGeneration Complete(ImmutableArray<KeyParcel> parcels) =>
-        _exchanges[1].Complete(parcels, _consortium.Keys[Ids[1]], _consortium.Signers[Ids[1]]);
+    private KeyGeneration Complete(ImmutableArray<KeyEnvelope> envelopes) =>
+        _exchanges[1].Complete(envelopes, _consortium.Keys[Ids[1]], _consortium.Signers[Ids[1]]);
 }

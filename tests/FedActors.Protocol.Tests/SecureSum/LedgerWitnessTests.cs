@@ -9,8 +9,8 @@ namespace FedActors.Protocol.Tests.SecureSum;
 public sealed class LedgerWitnessTests
 {
     private static readonly HospitalId Berlin = new("berlin");
-    private static readonly SiteKey Key = SiteKey.Create(SecureRandomSource.Instance);
-    private static readonly SiteKey Hub = SiteKey.Create(SecureRandomSource.Instance);
+    private static readonly SigningKey Key = SigningKey.Create(SecureRandomSource.Instance);
+    private static readonly SigningKey Hub = SigningKey.Create(SecureRandomSource.Instance);
     private static readonly Roster Roster = new(Hub.Public, [new(Berlin, Key.Public)]);
 
     [OneTimeTearDown]
@@ -41,8 +41,8 @@ public sealed class LedgerWitnessTests
         Assert.That((Head(3) with { Hospital = new HospitalId("rome") }).IsSignedBy(Key.Public), Is.False);
     }
 
-    [TestCase(SignedLedgerHead.LongestScope, ExpectedResult = 1)]
-    [TestCase(SignedLedgerHead.LongestScope + 1, ExpectedResult = 0)]
+    [TestCase(SignedLedgerHead.MaxScopeLength, ExpectedResult = 1)]
+    [TestCase(SignedLedgerHead.MaxScopeLength + 1, ExpectedResult = 0)]
     public int A_head_counts_only_if_a_ledger_can_have_its_scope(int letters) => LedgerWitness.Empty
         .NewsIn([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster).Length;
 
@@ -52,7 +52,7 @@ public sealed class LedgerWitnessTests
         var witness = LedgerWitness.Empty.Remember(Head(3))
             .Remember(Enumerable.Range(0, 100).Select(i => Head(1) with { Scope = $"{i}" })).Remember(Head(7));
 
-        Assert.That(witness.Of(Berlin), Has.Count.EqualTo(LedgerWitness.MostScopes));
+        Assert.That(witness.Of(Berlin), Has.Count.EqualTo(LedgerWitness.MaxScopes));
         Assert.That(witness.Against(Berlin, Head(5))?.Head, Is.EqualTo(Head(7).Head));
     }
 
@@ -69,7 +69,7 @@ public sealed class LedgerWitnessTests
             [.. Enumerable.Range(0, hospitals).Select(number => new HospitalId($"h{number}")).Order()];
         var watched = roster.ToDictionary(by => by, by => LedgerWitness.Watched(by, roster).ToArray());
 
-        var most = Math.Min(hospitals - 1, LedgerWitness.MostWatched);
+        var most = Math.Min(hospitals - 1, LedgerWitness.MaxWatched);
         foreach (var (by, others) in watched)
         {
             Assert.That(others.Distinct().Except([by]).Count(), Is.EqualTo(most).And.EqualTo(others.Length));

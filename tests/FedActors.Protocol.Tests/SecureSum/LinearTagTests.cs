@@ -33,7 +33,7 @@ public sealed class LinearTagTests
     {
         var random = new TestRandom(5);
         using var key = SecretKey.Copy(random.Next(SecretKey.Size));
-        var words = random.Next(2 * Tiles.Bytes + 8);
+        var words = random.Next(2 * ParallelChunks.Bytes + 8);
 
         Assert.That(LinearTag.ComputeInParallel(key, words, bits), Is.EqualTo(LinearTag.Compute(key, words, bits)));
     }

@@ -25,13 +25,13 @@ public sealed class ReuseTests : IDisposable
         var offer = _consortium.MakeOffer();
         _consortium.Mask(Victim, offer);
 
-        foreach (var again in (Offer[])[offer, offer with { IsGuarded = true }, skipped])
+        foreach (var again in (RoundOffer[])[offer, offer with { IsGuarded = true }, skipped])
             Assert.That(() => _consortium.Use(Victim, again), Refusal.Of(SumFaults.SecaggStaleRound));
     }
 
     [Test]
     public void A_serial_that_is_far_ahead_costs_no_work() => Assert.That(
-        () => _consortium.Use(Victim, _consortium.MakeOffer() with { Serial = KeyGeneration.MostSkipped + 1 }),
+        () => _consortium.Use(Victim, _consortium.MakeOffer() with { Serial = KeyGeneration.MaxSkipped + 1 }),
         Refusal.Of(SumFaults.SecaggStaleRound));
 
     [Test]
@@ -63,7 +63,7 @@ public sealed class ReuseTests : IDisposable
             Is.Not.EqualTo(Subtract(Other, One)));
     }
 
-    // The second assertion is the limit that BlindSums.md names.
+    // The second assertion is the limit that SecureAggregation.md names.
     [Test]
     public void After_a_memory_snapshot_two_vectors_stay_hidden_from_the_hub_but_not_from_its_colluder()
     {
@@ -82,6 +82,7 @@ public sealed class ReuseTests : IDisposable
 
     private static int[] Subtract(long[] one, long[] other) => [.. one.Zip(other, (a, b) => unchecked((int)(a - b)))];
 
-    private (Seal Seal, RoundProtocol.Upload Upload) MaskWithSeal(Consortium consortium, Offer offer, long[] values) =>
+    private (SumCipher Seal, RoundProtocol.Upload Upload) MaskWithSeal(
+        Consortium consortium, RoundOffer offer, long[] values) =>
         (consortium.CreateSeal(Victim, offer), consortium.Mask(Victim, offer, values));
 }

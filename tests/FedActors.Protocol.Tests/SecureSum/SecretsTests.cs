@@ -13,7 +13,7 @@ public sealed class SecretsTests
 
     private static readonly Type[] SecretTypes =
     [
-        typeof(SecretBuffer), typeof(SecretKey), typeof(HybridKey), typeof(SiteKey), typeof(JobKeys),
+        typeof(SecretBuffer), typeof(SecretKey), typeof(HybridKey), typeof(SigningKey), typeof(JobKeys),
         typeof(KeyExchange), typeof(KeyGeneration), typeof(AttemptKeys), typeof(GuardedAttempt),
     ];
 
@@ -35,7 +35,7 @@ public sealed class SecretsTests
         foreach (var message in typeof(IWireMessage).Assembly.GetTypes().Where(typeof(IWireMessage).IsAssignableFrom))
             Visit(message);
 
-        Assert.That(reached, Does.Contain(typeof(KeyParcel)).And.Not.Contain(typeof(object)));
+        Assert.That(reached, Does.Contain(typeof(KeyEnvelope)).And.Not.Contain(typeof(object)));
         Assert.That(reached.Intersect(SecretTypes), Is.Empty);
 
         void Visit(Type type)

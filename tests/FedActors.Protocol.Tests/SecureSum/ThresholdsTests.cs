@@ -46,5 +46,5 @@ public class ThresholdsTests
 
     [Test]
     public void The_colluders_that_shared_noise_assumes_raise_the_quorum() =>
-        Assert.That(Thresholds.Choose(6, least: 3, colluders: 2), Is.EqualTo(new Thresholds(6, 2, 5, 5)));
+        Assert.That(Thresholds.Choose(6, min: 3, colluders: 2), Is.EqualTo(new Thresholds(6, 2, 5, 5)));
 }

@@ -15,7 +15,7 @@ public sealed class ResultEvidenceTests : IDisposable
     private readonly ResultClaim _claim;
 
     public ResultEvidenceTests() =>
-        _claim = new ResultClaim(_study.Permit.Study, _study.Permit.Job, Digest.Of([1]), Digest.Of([2]));
+        _claim = new ResultClaim(_study.Authorization.Study, _study.Authorization.Job, Digest.Of([1]), Digest.Of([2]));
 
     public void Dispose() => _study.Dispose();
 
@@ -27,7 +27,7 @@ public sealed class ResultEvidenceTests : IDisposable
 
         var read = SignatureFile.Parse(new SignatureFile(signed).ToBytes()).Evidence;
 
-        Assert.That(FindForgery(read) ?? read.FindDispute() ?? read.FindLackOfSigners(), Is.Null);
+        Assert.That(FindInvalidSignature(read) ?? read.FindDispute() ?? read.FindLackOfSigners(), Is.Null);
         Assert.That(read.Answers, Is.EqualTo(signed.Answers));
         Assert.That(read.Members, Is.EqualTo(signed.Members));
     }
@@ -81,7 +81,8 @@ public sealed class ResultEvidenceTests : IDisposable
         var forged = claims.Select(claim => signed with { Claim = claim })
             .Concat(answers.Select(changed => signed with { Answers = changed }));
 
-        Assert.That(forged.Select(one => FindForgery(one)?.Number), Is.All.EqualTo(StudyFaults.SignatureWrong));
+        Assert.That(
+            forged.Select(one => FindInvalidSignature(one)?.Number), Is.All.EqualTo(StudyFaults.SignatureWrong));
     }
 
     [Test]
@@ -98,8 +99,9 @@ public sealed class ResultEvidenceTests : IDisposable
 
         var signed = new ResultEvidence(claim, [_study.Sign(claim, Hospitals[0], ResultVerdict.Computed)], []);
 
-        Assert.That(signed.FindForgery(_study.Roster, name => name == "former" ? [_study.HubKey.Public] : []), Is.Null);
-        Assert.That(FindForgery(signed), Is.Not.Null, "The members file knows no such key.");
+        Assert.That(signed.FindInvalidSignature(_study.Roster, name => name == "former" ? [_study.HubKey.Public] : []),
+            Is.Null);
+        Assert.That(FindInvalidSignature(signed), Is.Not.Null, "The members file knows no such key.");
     }
 
     [Test]
@@ -133,7 +135,8 @@ public sealed class ResultEvidenceTests : IDisposable
         Assert.That($"{new ResultEvidence(claim, [], []).FindLackOfSigners()}", Does.Contain($"It needs {signers}."));
     }
 
-    private Fault? FindForgery(ResultEvidence evidence) => evidence.FindForgery(_study.Roster, formerKeys: _ => []);
+    private Fault? FindInvalidSignature(ResultEvidence evidence) =>
+        evidence.FindInvalidSignature(_study.Roster, formerKeys: _ => []);
 
     private ResultEvidence Sign(params ResultVerdict[] verdicts) =>
         new(_claim, [.. verdicts.Select((verdict, index) => _study.Sign(_claim, Hospitals[index], verdict))], [1, 2]);

@@ -47,7 +47,7 @@ public sealed class AkkaLoggerTests
         for (var call = 0; call < 500; call++)
             logger.Tell(new Warning(source, @class, "The hub is away.\n  at Some.Method()"));
         for (var round = 0; round < 2; round++)
-            logger.Tell(new Info("hub", typeof(MembersWatch), "The job rests."));
+            logger.Tell(new Info("hub", typeof(MembersFileWatcher), "The job rests."));
         await logger.GracefulStop(TimeSpan.FromSeconds(20));
 
         Assert.That(output.ToString().TrimEnd().Split('\n').Select(line => line.TrimEnd()[24..]), Is.EqualTo((string[])
@@ -63,7 +63,8 @@ public sealed class AkkaLoggerTests
         var output = new StringWriter();
         using var system = StartSystem(output, LogFormat.Json);
         var logger = system.ActorOf<AkkaLogger>();
-        var log = new BusLogging(system.EventStream, "scheduler", typeof(MembersWatch), system.Settings.LogFormatter);
+        var log =
+            new BusLogging(system.EventStream, "scheduler", typeof(MembersFileWatcher), system.Settings.LogFormatter);
         system.EventStream.Subscribe(logger, typeof(LogEvent));
 
         log.Warning(new IOException("The disk\nis \"full\"."),

@@ -39,6 +39,6 @@ public sealed class LogQuotaTests
 
         var line = _quota.Admit(Warning with { Message = text, Values = [new("Reason", text)] }, "{Reason}")!;
 
-        Assert.That(line.ToJson(), Has.Length.LessThan(LogQuota.LongestLine + 200));
+        Assert.That(line.ToJson(), Has.Length.LessThan(LogQuota.MaxLineLength + 200));
     }
 }

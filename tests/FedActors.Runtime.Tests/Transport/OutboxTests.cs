@@ -9,7 +9,7 @@ namespace FedActors.Runtime.Tests.Transport;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class OutboxTests
 {
-    private static readonly SiteKey Key = SiteKey.Create(SecureRandomSource.Instance);
+    private static readonly SigningKey Key = SigningKey.Create(SecureRandomSource.Instance);
 
     private readonly Outbox _hospital = new(keepsLast: false, limit: 5);
     private readonly Outbox _hub = new(keepsLast: true, limit: 5);
@@ -34,7 +34,7 @@ public sealed class OutboxTests
         for (var asked = 0; asked < 40; asked++)
             outbox.Add(1, answer);
 
-        Assert.That(outbox.Count, Is.EqualTo(Outbox.MostBytes / (4 << 20) - 1));
+        Assert.That(outbox.Count, Is.EqualTo(Outbox.MaxBytes / (4 << 20) - 1));
     }
 
     [Test]
@@ -67,7 +67,8 @@ public sealed class OutboxTests
     public void Closing_a_round_drops_its_offer_and_keeps_its_other_messages()
     {
         var offer =
-            new Offer(new("small", 1, 1), Generation: default, KeyId: default, Serial: 1, IsGuarded: false, [], []);
+            new RoundOffer(
+                new("small", 1, 1), Generation: default, KeyId: default, Serial: 1, IsGuarded: false, [], []);
         _hub.Add(1, new RoundProtocol.Offered(offer, OfferStage.Usual));
         _hub.Add(1, Say(2));
         _hub.Close(1);
@@ -126,14 +127,14 @@ public sealed class OutboxTests
         Assert.That(numbers, Is.EqualTo(Enumerable.Range(1, 3 + 5)));
     }
 
-    private static SessionProtocol.Pulse Say(long what) => new(what);
+    private static SessionProtocol.Heartbeat Say(long what) => new(what);
 
     // Starts a new session, and returns the messages that the outbox sends in it.
     private static long[] Resend(Outbox outbox)
     {
         outbox.Restart(new SessionEndpoint(default, new HospitalId("berlin"), isHospital: false, Key, Key.Public, 0));
         return [.. outbox.Batch().Select(piece =>
-            ((SessionProtocol.Pulse)WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray())).Heard)];
+            ((SessionProtocol.Heartbeat)WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray())).Heard)];
     }
 
     private static SessionProtocol.SessionHello CreateMessage(int bytes) =>

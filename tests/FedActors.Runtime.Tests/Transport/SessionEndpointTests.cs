@@ -11,8 +11,8 @@ public sealed class SessionEndpointTests
     private const int Cap = 500_000;
 
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
-    private static readonly SiteKey[] Keys =
-        [.. Enumerable.Range(0, 3).Select(_ => SiteKey.Create(SecureRandomSource.Instance))];
+    private static readonly SigningKey[] Keys =
+        [.. Enumerable.Range(0, 3).Select(_ => SigningKey.Create(SecureRandomSource.Instance))];
     private static readonly Digest Session = SessionProtocol.SessionOf(Berlin, Digest.Of("a"u8), Digest.Of("b"u8));
 
     private readonly SessionEndpoint _hospital = new(Session, Berlin, isHospital: true, Keys[0], Keys[2].Public, Cap);

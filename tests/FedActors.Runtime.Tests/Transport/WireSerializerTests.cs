@@ -55,7 +55,7 @@ public sealed class WireSerializerTests : ActorTest
     [Test]
     public void Akka_uses_the_wire_serializer_for_every_message_and_refuses_other_types()
     {
-        var system = ActorSystem.Create(Sys.Name + "-wire", Reference.Config);
+        var system = ActorSystem.Create(Sys.Name + "-wire", ReferenceConfig.Config);
         try
         {
             Assert.Multiple(() =>

@@ -24,7 +24,8 @@ public sealed class ConfounderTests
     public async Task A_regression_says_how_far_own_intercepts_would_move_an_estimate(string family)
     {
         var pooled = await _clinics.RunAsync(Fit(family, "died ~ drug + age"));
-        var within = await _clinics.RunAsync(Fit(family.Replace(", firth = on", ""), "died ~ drug + age + strata(hospital)"));
+        var within =
+            await _clinics.RunAsync(Fit(family.Replace(", firth = on", ""), "died ~ drug + age + strata(hospital)"));
 
         var errors = Math.Abs(FindDrug(within).Estimate!.Value - FindDrug(pooled).Estimate!.Value)
             / FindDrug(pooled).StandardError!.Value;
@@ -97,7 +98,8 @@ public sealed class ConfounderTests
             $"{Weighted}propensity {{ formula = \"drug ~ age + strata(hospital)\", estimand = {estimand} }}");
 
         Assert.That(ListWarnings(result), Has.Exactly(warnings).Contains("all patients are in one arm"));
-        Assert.That(result.Warnings.Select(one => $"{one}"), Has.Exactly(1 - warnings).StartsWith("FA-4116: Only 3 of 4"));
+        Assert.That(
+            result.Warnings.Select(one => $"{one}"), Has.Exactly(1 - warnings).StartsWith("FA-4116: Only 3 of 4"));
         Assert.That(result.Converged, Is.True);
     }
 

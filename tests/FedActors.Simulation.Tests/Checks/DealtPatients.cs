@@ -16,7 +16,7 @@ namespace FedActors.Simulation.Tests.Checks;
 public sealed class DealtPatients(CompiledJob job, Table table)
 {
     /// <summary>What the last job has found at each hospital, by the hospital's number.</summary>
-    public ConcurrentBag<(int Hospital, OwnFinding Finding)> Findings { get; } = [];
+    public ConcurrentBag<(int Hospital, LocalFinding Finding)> Findings { get; } = [];
 
     /// <summary>Whether the officer of a hospital has marked its findings as checked.</summary>
     public Func<int, bool> HasChecked { get; init; } = _ => false;
@@ -68,9 +68,9 @@ public sealed class DealtPatients(CompiledJob job, Table table)
 
     private ModelPatients Open(RowFilter filter, int hospital, int[] rows)
     {
-        var all = new Records(table, rows, [.. Enumerable.Range(0, rows.Length)]);
+        var all = new PatientRecords(table, rows, [.. Enumerable.Range(0, rows.Length)]);
         var selected = filter.Apply(all);
-        var none = new Records(table, [], []);
+        var none = new PatientRecords(table, [], []);
         return new ModelPatients(selected, none, new TabularTrainer(selected, none))
         {
             Excluded = all.Count - selected.Count,
@@ -81,16 +81,16 @@ public sealed class DealtPatients(CompiledJob job, Table table)
 
     private sealed class FirstSums(IAnalysis analysis, int sums) : IAnalysis
     {
-        public Disclosure Limits => analysis.Limits;
+        public AnalysisLimits Limits => analysis.Limits;
 
-        public VectorLengths Longest => analysis.Longest;
+        public MaxVectorLengths MaxVectorLengths => analysis.MaxVectorLengths;
 
         public IJobModel? Model => analysis.Model;
 
-        public Step? NextStep(State state) => state.Sums < sums ? analysis.NextStep(state) : null;
+        public Step? NextStep(AnalysisState state) => state.Sums < sums ? analysis.NextStep(state) : null;
 
-        public State Update(State state, OpenSum sum) => analysis.Update(state, sum);
+        public AnalysisState Update(AnalysisState state, DecryptedSum sum) => analysis.Update(state, sum);
 
-        public JobResult Finish(State state, JobResult result) => result;
+        public JobResult Finish(AnalysisState state, JobResult result) => result;
     }
 }

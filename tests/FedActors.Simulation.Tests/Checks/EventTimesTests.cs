@@ -29,7 +29,7 @@ public sealed class EventTimesTests
     [TestCaseSource(nameof(OfOneEvent))]
     public async Task A_hospital_that_swaps_event_and_censoring_is_found_although_half_have_the_event(string job)
     {
-        var clinics = Follow(shape: 1, (_, chance) => 900 + 500 * chance);
+        var clinics = Follow(shape: 1, (_, probability) => 900 + 500 * probability);
         clinics.Spoil("died", 1, (value, _) => 1 - value);
 
         var result = await clinics.RunAsync(job);
@@ -45,7 +45,7 @@ public sealed class EventTimesTests
     [TestCase(3, 900)]
     public async Task Whatever_the_hazard_only_the_swap_is_found(double shape, double firstCensoring)
     {
-        var clinics = Follow(shape, (_, chance) => firstCensoring + (2400 - 2 * firstCensoring) * chance);
+        var clinics = Follow(shape, (_, probability) => firstCensoring + (2400 - 2 * firstCensoring) * probability);
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Is.Empty);
 
         clinics.Spoil("died", 1, (value, _) => 1 - value);
@@ -71,7 +71,8 @@ public sealed class EventTimesTests
     [TestCaseSource(nameof(OfOneEvent))]
     public async Task A_hospital_that_joined_late_has_no_finding(string job)
     {
-        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 50 + 200 * chance : 2000 + 1000 * chance);
+        var clinics =
+            Follow(shape: 1, (clinic, probability) => clinic == 0 ? 50 + 200 * probability : 2000 + 1000 * probability);
 
         Assert.That(ListFindings(await clinics.RunAsync(job)), Is.Empty);
         Assert.That(clinics.Dealt.Findings, Is.Empty);
@@ -81,7 +82,7 @@ public sealed class EventTimesTests
     public async Task Whatever_the_hazard_late_hospitals_have_no_finding(
         [Values(0.4, 3)] double shape, [Values(1, 3)] int late, [Values(0, 400)] int spread)
     {
-        var clinics = Follow(shape, (clinic, chance) => (clinic < late ? 300 : 1500) + spread * chance);
+        var clinics = Follow(shape, (clinic, probability) => (clinic < late ? 300 : 1500) + spread * probability);
 
         await clinics.RunAsync(Curve);
 
@@ -91,7 +92,8 @@ public sealed class EventTimesTests
     [Test]
     public async Task A_late_hospital_that_swaps_the_codes_is_not_accepted()
     {
-        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 50 + 200 * chance : 2000 + 1000 * chance);
+        var clinics =
+            Follow(shape: 1, (clinic, probability) => clinic == 0 ? 50 + 200 * probability : 2000 + 1000 * probability);
         clinics.Spoil("died", 1, (value, _) => 1 - value);
 
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Is.Not.Empty);
@@ -100,7 +102,7 @@ public sealed class EventTimesTests
     [Test]
     public async Task A_hospital_that_exports_only_its_events_is_not_accepted()
     {
-        var clinics = Follow(shape: 1, (_, chance) => 1500 + 500 * chance);
+        var clinics = Follow(shape: 1, (_, probability) => 1500 + 500 * probability);
         clinics.Spoil("days", 1, (value, row) => clinics.Read("died", row) == 0 ? double.NaN : value);
 
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.One.Contain("'died' is constant"));
@@ -110,7 +112,7 @@ public sealed class EventTimesTests
     [TestCase(7)]
     public async Task Another_unit_of_time_is_taken_neither_for_a_late_start_nor_for_a_swap(int daysOfUnit)
     {
-        var clinics = Follow(shape: 1, (_, chance) => 900 + 500 * chance);
+        var clinics = Follow(shape: 1, (_, probability) => 900 + 500 * probability);
         clinics.Spoil("days", 1, (value, _) => Math.Ceiling(value / daysOfUnit));
 
         Assert.That(ListFindings(await clinics.RunAsync(Curve)).Single(), Does.Contain("'days' lies far"));
@@ -119,7 +121,7 @@ public sealed class EventTimesTests
     [Test]
     public async Task A_hospital_with_sicker_patients_is_not_told_of_a_swap()
     {
-        var clinics = Follow(shape: 1, (_, chance) => 900 + 500 * chance, hazardOfFirst: 3);
+        var clinics = Follow(shape: 1, (_, probability) => 900 + 500 * probability, hazardOfFirst: 3);
 
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.None.Contain("swap"));
     }
@@ -128,7 +130,7 @@ public sealed class EventTimesTests
     [TestCase(0.3)]
     public async Task A_fixed_end_of_follow_up_is_no_heap_although_the_hazard_differs(double hazard)
     {
-        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 730 : 600 + 800 * chance, hazard);
+        var clinics = Follow(shape: 1, (clinic, probability) => clinic == 0 ? 730 : 600 + 800 * probability, hazard);
 
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.None.Contain("heap"));
     }
@@ -136,7 +138,7 @@ public sealed class EventTimesTests
     [Test]
     public async Task A_code_for_the_time_of_censored_patients_is_a_heap()
     {
-        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 730 : 600 + 800 * chance);
+        var clinics = Follow(shape: 1, (clinic, probability) => clinic == 0 ? 730 : 600 + 800 * probability);
         clinics.Spoil("days", 1, (value, _) => value == 730 ? 1999 : value);
 
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.Some.Contain("heap"));
@@ -145,7 +147,7 @@ public sealed class EventTimesTests
     [Test]
     public async Task A_fixed_end_of_follow_up_does_not_hide_another_unit_of_time()
     {
-        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 1095 : 900 + 500 * chance);
+        var clinics = Follow(shape: 1, (clinic, probability) => clinic == 0 ? 1095 : 900 + 500 * probability);
         clinics.Spoil("days", 1, (value, _) => Math.Ceiling(value / 30));
 
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.One.Contain("'days' lies far"));

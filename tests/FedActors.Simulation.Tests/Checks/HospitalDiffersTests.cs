@@ -265,7 +265,8 @@ public sealed class HospitalDiffersTests
 
         Assert.That(result.Patients!.Hospitals, Is.EqualTo(3));
         Assert.That(result.Methods[0], Does.StartWith("We analysed 1,500 patients of 3 hospitals."));
-        Assert.That($"{result.Warnings[0]}", Does.StartWith("FA-4116: Only 3 of 4").And.Contain("no value in 'smoker'"));
+        Assert.That(
+            $"{result.Warnings[0]}", Does.StartWith("FA-4116: Only 3 of 4").And.Contain("no value in 'smoker'"));
         Assert.That(clinics.Dealt.Findings.Single().Finding.Text, Does.StartWith("'smoker' is empty"));
     }
 

@@ -66,8 +66,8 @@ internal sealed class MadeUpClinics
             : new Column(column.Key, column.Value));
         var text = $"job {{\nname = clinics\ndictionary {{\n{Dictionary}\n}}\n{keys}\n}}";
         var job = JobFile.Of(text, "job.conf", []).Compile();
-        ulong[] lots = [.. Enumerable.Range(0, Patients).Select(row => (ulong)row)];
-        var table = new Table([.. columns], Patients) { Lots = new Lazy<ulong[]>(lots) };
+        ulong[] patientHashes = [.. Enumerable.Range(0, Patients).Select(row => (ulong)row)];
+        var table = new Table([.. columns], Patients) { PatientHashes = new Lazy<ulong[]>(patientHashes) };
         Dealt = new DealtPatients(job, table) { HasChecked = HasChecked };
         return Dealt.RunAsync(FindClinic);
     }

@@ -82,9 +82,9 @@ public sealed class ReviewedFaultsTests
         return logOdds.Select(value => Math.Round(Math.Exp(value!.Value), 2));
     }
 
-    private static Task<JobResult> RunChangedAsync(string trouble, string old, string changed)
+    private static Task<JobResult> RunChangedAsync(string problem, string old, string changed)
     {
-        var folder = SharedFolder.Path($"reviews/1.0/troubles/cases/{trouble}");
+        var folder = SharedFolder.Path($"reviews/1.0/troubles/cases/{problem}");
         var text = File.ReadAllText(Path.Combine(folder, "job.conf")).Replace(old, changed, StringComparison.Ordinal)
             .Replace("dictionary.conf", $"\"{folder}/dictionary.conf\"", StringComparison.Ordinal);
         return Paper.RunTextAsync(text, folder);

@@ -44,7 +44,7 @@ public sealed class CombinationTests
     {
         var options = RegressionOption.All;
         var pairs = options.SelectMany(
-            (first, place) => options.Take(place), (first, second) => Combination.Of(family, first, second));
+            (first, index) => options.Take(index), (first, second) => Combination.Of(family, first, second));
 
         Assert.That(string.Join('\n', await AttackAsync(pairs.Where(job => !job.IsRefused), OfDesign)), Is.Empty);
     }

@@ -8,11 +8,11 @@ namespace FedActors.Simulation.Tests.CostlyProposals;
 /// </summary>
 internal sealed class CostlyJob
 {
-    private const int LongestList = 30_000;
+    private const int MaxListLength = 30_000;
 
     private readonly List<string> _terms = ["x"];
     private readonly List<string> _inputs = ["x", "g"];
-    private readonly List<Definition> _variables = [];
+    private readonly List<NamedExpression> _variables = [];
     private readonly List<DeclaredColumn> _columns = [.. Columns];
     private string _where = "";
     private int _items = 1;
@@ -43,7 +43,7 @@ internal sealed class CostlyJob
         ["doubling"] = (job, n) => job.Chain("d", Math.Min(n, 100), last => $"pmin({last}, {last})"),
         ["deep variables"] = (job, n) => job.Chain("e", Math.Min(n, 300), last => Nest("-", last, "", 60)),
         ["brackets"] = (job, n) => job.Chain("b", Math.Min(n, 300), last => Nest("(", last, ")", 60)),
-        ["variables"] = (job, n) => job._variables.AddRange(List(n, k => new Definition($"v{k}", "x"))),
+        ["variables"] = (job, n) => job._variables.AddRange(List(n, k => new NamedExpression($"v{k}", "x"))),
         ["ranges"] = (job, n) => job._where = $"x %in% c({Join(",", n, _ => "1:199")})",
         ["conditions"] = (job, n) => job._where = Balance("&", List(n, _ => "g != 'l2'")),
         ["levels"] = (job, n) => job.SetLevels(List(n + 1, k => $"l{k}")),
@@ -92,10 +92,10 @@ internal sealed class CostlyJob
         },
     };
 
-    public IEnumerable<Definition> Variables => _variables;
+    public IEnumerable<NamedExpression> Variables => _variables;
 
     /// <summary>The job's filter and its last term, as a population.</summary>
-    public Definition Population => new("some", _where.Length > 0 ? _where : _terms[^1]);
+    public NamedExpression Population => new("some", _where.Length > 0 ? _where : _terms[^1]);
 
     private string Terms => string.Join(" + ", _terms);
 
@@ -129,7 +129,7 @@ internal sealed class CostlyJob
     }
 
     private static T[] List<T>(int count, Func<int, T> item) =>
-        [.. Enumerable.Range(0, Math.Min(count, LongestList)).Select(item)];
+        [.. Enumerable.Range(0, Math.Min(count, MaxListLength)).Select(item)];
 
     private static string Join(string sign, int count, Func<int, string> item) => string.Join(sign, List(count, item));
 
@@ -148,7 +148,8 @@ internal sealed class CostlyJob
 
     private void Chain(string prefix, int count, Func<string, string> define)
     {
-        _variables.AddRange(List(count, k => new Definition($"{prefix}{k + 1}", define(k == 0 ? "x" : prefix + k))));
+        _variables.AddRange(
+            List(count, k => new NamedExpression($"{prefix}{k + 1}", define(k == 0 ? "x" : prefix + k))));
         _terms.Add($"{prefix}{count}");
         _inputs.Add($"{prefix}{count}");
     }

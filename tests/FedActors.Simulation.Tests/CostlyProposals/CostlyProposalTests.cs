@@ -8,7 +8,7 @@ using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Simulation.Tests.CostlyProposals;
 
-/// <summary>The fuzz test of <see cref="ReadingBudget"/>: no request keeps a hospital from its other studies.</summary>
+/// <summary>The fuzz test of <see cref="ParsingBudget"/>: no request keeps a hospital from its other studies.</summary>
 [Category("Slow")]
 public sealed class CostlyProposalTests
 {
@@ -16,7 +16,7 @@ public sealed class CostlyProposalTests
     private const int SmallStack = 512 << 10;
 
     // A small limit without a clock makes the fixed seeds short and repeatable.
-    private static readonly ReadingLimit Small = ReadingLimit.Usual with { Bytes = 16 << 20 };
+    private static readonly ParsingLimit Small = ParsingLimit.Default with { Bytes = 16 << 20 };
 
     [Test]
     public async Task No_request_costs_a_hospital_much_more_than_the_limit()
@@ -50,7 +50,7 @@ public sealed class CostlyProposalTests
     [Test]
     public void Each_analysis_has_a_form_that_is_valid_until_it_grows()
     {
-        using var hospital = new ReadingHospital(ReadingLimit.Usual);
+        using var hospital = new ReadingHospital(ParsingLimit.Default);
 
         foreach (var (k, form) in CostlyJob.Forms.Keys.Index())
             Assert.That(hospital.Relay(hospital.Sign(new CostlyJob().Compile(form, false).Rename($"j{k}"))), Is.Null);
@@ -65,7 +65,7 @@ public sealed class CostlyProposalTests
     public void A_large_honest_study_needs_less_than_half_of_the_limit(
         string form, string growth, int size, bool hasNoise, int jobs)
     {
-        using var hospital = new ReadingHospital(ReadingLimit.Usual with { Bytes = ReadingLimit.Usual.Bytes / 2 });
+        using var hospital = new ReadingHospital(ParsingLimit.Default with { Bytes = ParsingLimit.Default.Bytes / 2 });
         var job = new CostlyJob().Grow(growth, size).Compile(form, hasNoise);
         var plan = ReadingHospital.Plan("large", Enumerable.Repeat(job, jobs));
 
@@ -133,7 +133,7 @@ public sealed class CostlyProposalTests
         return hospital.Relay(hospital.Sign(plan));
     }
 
-    private static async Task<string> AttackAsync(int seed, ReadingLimit limit)
+    private static async Task<string> AttackAsync(int seed, ParsingLimit limit)
     {
         using var hospital = new ReadingHospital(limit);
         List<string> story = [$"Seed {seed}"];
@@ -150,37 +150,40 @@ public sealed class CostlyProposalTests
         }
     }
 
-    private static string Attack(ReadingHospital hospital, IStudyQuestion request, ReadingLimit limit, string story)
+    private static string Attack(
+        ReadingHospital hospital, IStudyQuestion request, ParsingLimit limit, string description)
     {
-        var answer = RequireCheap(() => hospital.Relay(request), limit, story);
+        var answer = RequireCheap(() => hospital.Relay(request), limit, description);
         hospital.Restart();
-        Assert.That(RequireCheap(hospital.Ask, limit, story)!.Verdict, Is.EqualTo(Verdict.Approved), story);
+        Assert.That(RequireCheap(hospital.Ask, limit, description)!.Verdict, Is.EqualTo(Verdict.Approved), description);
         var looks = hospital.Looks;
         hospital.Ask();
         if (answer?.Number == StudyFaults.TooCostly)
         {
-            Assert.That(answer.Verdict, Is.EqualTo(Verdict.Refused), story);
-            Assert.That((string?[])[answer.Reason, hospital.Log[0]], Is.All.Match("(costly|approved) by eve"), story);
-            Assert.That(hospital.Relay(request)!.Reason, Is.EqualTo(answer.Reason), story);
+            Assert.That(answer.Verdict, Is.EqualTo(Verdict.Refused), description);
+            Assert.That(
+                (string?[])[answer.Reason, hospital.Log[0]], Is.All.Match("(costly|approved) by eve"), description);
+            Assert.That(hospital.Relay(request)!.Reason, Is.EqualTo(answer.Reason), description);
         }
-        Assert.That(hospital.Looks, Is.EqualTo(looks), $"The hospital has read the request again. {story}");
+        Assert.That(hospital.Looks, Is.EqualTo(looks), $"The hospital has read the request again. {description}");
         return answer?.Number?.Code() ?? "kept";
     }
 
     // A request that passes its trial is read once more.
-    private static RequestVerdict? RequireCheap(Func<RequestVerdict?> ask, ReadingLimit limit, string story)
+    private static RequestVerdict? RequireCheap(Func<RequestVerdict?> ask, ParsingLimit limit, string description)
     {
-        const long ForText = 32 * StudyRules.LongestStudy;
+        const long ForText = 32 * StudyRules.MaxStudyDuration;
         var bytes = GC.GetAllocatedBytesForCurrentThread();
         var time = ThreadClock.Read();
         var answer = ask();
-        Assert.That(GC.GetAllocatedBytesForCurrentThread() - bytes, Is.LessThan(2 * limit.Bytes + ForText), story);
-        Assert.That(ThreadClock.Read() - time, Is.LessThan(2 * limit.Time), story);
+        Assert.That(
+            GC.GetAllocatedBytesForCurrentThread() - bytes, Is.LessThan(2 * limit.Bytes + ForText), description);
+        Assert.That(ThreadClock.Read() - time, Is.LessThan(2 * limit.Time), description);
         return answer;
     }
 
     // Each seed aims at one growth. Up to two others multiply it.
-    private static IStudyQuestion Draw(int seed, ReadingHospital hospital, List<string> story)
+    private static IStudyQuestion Draw(int seed, ReadingHospital hospital, List<string> description)
     {
         var random = new Random(seed);
         var job = new CostlyJob();
@@ -189,13 +192,13 @@ public sealed class CostlyProposalTests
         {
             var size = 1 + (int)Math.Pow(growth == "numbers" ? 1e7 : 40_000, random.NextDouble());
             job.Grow(growth, size);
-            story.Add($"{growth} {size}");
+            description.Add($"{growth} {size}");
         }
         var form = CostlyJob.Forms.GetAt(random.Next(CostlyJob.Forms.Count)).Key;
         var compiled = job.Compile(form, hasNoise: random.Next(3) == 0);
-        var copies = Math.Clamp(StudyRules.LongestStudy / (compiled.Length + 10), 1, 100);
+        var copies = Math.Clamp(StudyRules.MaxStudyDuration / (compiled.Length + 10), 1, 100);
         var plan = ReadingHospital.Plan("costly");
-        story.Add(form);
+        description.Add(form);
         return random.Next(5) switch
         {
             0 => hospital.Sign(compiled),

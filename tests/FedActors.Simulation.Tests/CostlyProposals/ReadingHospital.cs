@@ -23,14 +23,14 @@ internal sealed class ReadingHospital : IDisposable
 {
     private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris")];
 
-    private readonly SiteKey _key = SiteKey.Create(SecureRandomSource.Instance, isSimulated: true);
-    private readonly SiteKey _hub = SiteKey.Create(SecureRandomSource.Instance, isSimulated: true);
-    private readonly MemoryBook _book = new();
-    private readonly ReadingLimit _limit;
+    private readonly SigningKey _key = SigningKey.Create(SecureRandomSource.Instance, isSimulated: true);
+    private readonly SigningKey _hub = SigningKey.Create(SecureRandomSource.Instance, isSimulated: true);
+    private readonly MemoryBook _studyLog = new();
+    private readonly ParsingLimit _limit;
     private readonly Roster _roster;
     private StudyInbox _inbox;
 
-    public ReadingHospital(ReadingLimit limit)
+    public ReadingHospital(ParsingLimit limit)
     {
         _limit = limit with { Clock = () => Look(limit) };
         _roster = new Roster(_hub.Public, [new(Hospitals[0], _key.Public)])
@@ -39,9 +39,9 @@ internal sealed class ReadingHospital : IDisposable
         };
         _inbox = Start();
         Approved = SignedStudy.Sign(default, Plan("approved"), "rita", _key);
-        _book.Add(new StudyEvent.StudyReceived(default, Approved, Hospitals[0]));
+        _studyLog.Add(new StudyEvent.StudyReceived(default, Approved, Hospitals[0]));
         var keys = MemberKey.List(Approved.Plan, _roster);
-        _book.Add(new StudyEvent.StudyApproved(default, "approved", "officer", default, 24) { Keys = keys });
+        _studyLog.Add(new StudyEvent.StudyApproved(default, "approved", "officer", default, 24) { Keys = keys });
     }
 
     public static CompiledJob Honest =>
@@ -72,9 +72,9 @@ internal sealed class ReadingHospital : IDisposable
     /// <summary>Asks about all kept requests, and returns the answer about the approved study.</summary>
     public RequestVerdict Ask()
     {
-        var studies = _book.Read().Studies.ToList();
+        var studies = _studyLog.Read().Studies.ToList();
         var jobs = studies.SelectMany(study => study.Jobs).Select(job => job.Hash);
-        var question = new AnswersWanted(1, [Approved.Hash, .. studies.Select(study => study.Newest.Hash), .. jobs]);
+        var question = new AnswersRequested(1, [Approved.Hash, .. studies.Select(study => study.Newest.Hash), .. jobs]);
         return ((Answered)_inbox.Receive(question)!).Answers[0];
     }
 
@@ -87,7 +87,7 @@ internal sealed class ReadingHospital : IDisposable
         _hub.Dispose();
     }
 
-    private TimeSpan Look(ReadingLimit limit)
+    private TimeSpan Look(ParsingLimit limit)
     {
         Looks++;
         return limit.Clock();
@@ -95,12 +95,12 @@ internal sealed class ReadingHospital : IDisposable
 
     private StudyInbox Start()
     {
-        var security = new SiteSecurity(_key, _roster, SecureRandomSource.Instance);
+        var security = new SecureAggregationOptions(_key, _roster, SecureRandomSource.Instance);
         var site = new HospitalSite(Hospitals[0], Data: null!, security, AnalysisCatalog.BuiltIn.Create)
         {
-            Studies = new(_book, new StudyReader(AnalysisCatalog.BuiltIn.Create), new FakeTimeProvider())
+            Studies = new(_studyLog, new StudyReader(AnalysisCatalog.BuiltIn.Create), new FakeTimeProvider())
             {
-                Trial = new TrialReader(AnalysisCatalog.BuiltIn, _limit),
+                Trial = new RequestCostCheck(AnalysisCatalog.BuiltIn, _limit),
                 ListDatasets = () => [new OfferedDataset("ward", [.. CostlyJob.Columns])],
             },
             Updates = PolicyFile.DefaultUpdates with { MaximumAccess = AccessLevel.Trusted },

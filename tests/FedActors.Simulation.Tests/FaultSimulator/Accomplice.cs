@@ -32,7 +32,7 @@ internal sealed class Accomplice(FaultSimulator world)
         Revoked = hospital.Id;
         foreach (var job in hospital.Store.ListJobs())
         {
-            if (hospital.Store.Read(job, KeptFile.Keys) is [var keys, ..])
+            if (hospital.Store.Read(job, JobFileKind.Keys) is [var keys, ..])
                 _loot[job] = new Loot(keys[^JobKeys.EntrySize..][..SecretKey.Size], _offered.GetValueOrDefault(job));
         }
         var old = world.Identity.Roster;
@@ -64,8 +64,8 @@ internal sealed class Accomplice(FaultSimulator world)
         Forgeries++;
         var history = _histories[(job, offer.Id.Round)];
         var round = history.Plan(offer.Participants);
-        var vector = new byte[round.Code.Bytes];
-        round.Code.Encode(new double[round.Code.Values], weight: MadeUpData.PatientsEach, vector);
+        var vector = new byte[round.Encoding.Bytes];
+        round.Encoding.Encode(new double[round.Encoding.Values], weight: MadeUpData.PatientsEach, vector);
         using var key = SecretKey.Copy(loot.Key);
         var forged = SumForger.Forge(key, offer with { KeyId = key.Identify() }, history.Describe(round), vector);
         return offered with { Previous = forged };

@@ -22,7 +22,7 @@ internal sealed class Deliveries(Timeline time, string way, Func<Deliveries.Labe
 
     private sealed record Sent(Label Label, TimeSpan At);
 
-    private static readonly TimeSpan LongestTrip = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxTrip = TimeSpan.FromSeconds(5);
 
     private readonly Queue<Sent> _underWay = new();
     private readonly HashSet<Label> _earlier = [];
@@ -55,7 +55,7 @@ internal sealed class Deliveries(Timeline time, string way, Func<Deliveries.Labe
     /// <summary>Call this long after the last fault.</summary>
     public void CheckNoneIsStuck()
     {
-        var stuck = _underWay.FirstOrDefault(sent => !mayDrop(sent.Label) && time.Elapsed - sent.At > LongestTrip);
+        var stuck = _underWay.FirstOrDefault(sent => !mayDrop(sent.Label) && time.Elapsed - sent.At > MaxTrip);
         Invariants.Require(stuck is null, $"{stuck?.Label.Kind.Name} {way} never arrives.");
     }
 

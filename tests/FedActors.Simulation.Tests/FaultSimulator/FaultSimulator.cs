@@ -29,12 +29,12 @@ internal sealed class FaultSimulator : IDisposable
     public const string Researcher = "ada";
 
     private static readonly TimeSpan FaultsLast = TimeSpan.FromSeconds(40);
-    private static readonly TimeSpan LongestAct = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan MaxAct = TimeSpan.FromMinutes(20);
 
     private readonly ulong _seed;
-    private readonly List<SiteKey> _keys = [];
+    private readonly List<SigningKey> _keys = [];
     private readonly Operator _operator;
-    private readonly SiteKey _researcher;
+    private readonly SigningKey _researcher;
     private readonly HybridKey _reader;
 
     /// <param name="scenario">Null: the seed chooses one.</param>
@@ -57,7 +57,7 @@ internal sealed class FaultSimulator : IDisposable
         var members = keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public));
         _researcher = CreateKey();
         _reader = HybridKey.Draw(new SeededSource(Time.DrawSeed()));
-        var reader = ReaderKey.Sign(_reader.Public, _researcher);
+        var reader = RecipientKey.Sign(_reader.Public, _researcher);
         Person[] people = [new(Researcher, Role.Researcher, _researcher.Public) { Reader = reader }];
         Identity = new HubIdentity(hubKey, new Roster(hubKey.Public, members) { People = [.. people] });
         Studies = Scenario.PlanStudies().ToDictionary(study => study.Name, Sign);
@@ -183,7 +183,7 @@ internal sealed class FaultSimulator : IDisposable
         var parts = line.Template.Split('{', '}');
         Invariants.Require(parts.Length / 2 == line.Values.Length, $"The values do not fit '{line.Template}'.");
         var text = string.Concat(parts.Select((part, index) => index % 2 == 0 ? part : $"{line.Values[index / 2]}"));
-        Invariants.Require(!text.Contains(OwnFaults.Unexpected.Code(), StringComparison.Ordinal), text);
+        Invariants.Require(!text.Contains(InternalFaults.Unexpected.Code(), StringComparison.Ordinal), text);
         if (actor is SimulatedGateway or SimulatedConnection && line.Severity != Severity.Info)
             Invariants.CheckWarningOfSession(text);
         if (actor.Node is HubNode)
@@ -195,9 +195,9 @@ internal sealed class FaultSimulator : IDisposable
 
     private SignedStudy Sign(StudyPlan plan) => SignedStudy.Sign(federation: default, plan, Researcher, _researcher);
 
-    private SiteKey CreateKey()
+    private SigningKey CreateKey()
     {
-        _keys.Add(SiteKey.Create(new SeededSource(Time.DrawSeed()), isSimulated: true));
+        _keys.Add(SigningKey.Create(new SeededSource(Time.DrawSeed()), isSimulated: true));
         return _keys[^1];
     }
 
@@ -264,7 +264,7 @@ internal sealed class FaultSimulator : IDisposable
     // The first seconds let delayed messages and commands arrive.
     private void FinishJobs()
     {
-        var end = Time.Elapsed + LongestAct;
+        var end = Time.Elapsed + MaxAct;
         do
         {
             RunUntil(Time.Elapsed + TimeSpan.FromSeconds(16));
@@ -287,7 +287,8 @@ internal sealed class FaultSimulator : IDisposable
         RunUntil(Time.Elapsed + TimeSpan.FromSeconds(30));
         var unlucky = Scenario.Jobs.Select(job => job.Terms)
             .Where(job => !Invariants.Ends.TryGetValue(job.FullName, out var end) || !IsFinal(end));
-        Invariants.Require(HasHadFaults || Invariants.Failures.All(IsAboutPolicy), "An attempt failed without a fault.");
+        Invariants.Require(
+            HasHadFaults || Invariants.Failures.All(IsAboutPolicy), "An attempt failed without a fault.");
         foreach (var job in unlucky.ToList())
         {
             // The earlier job can end for good, before it has a model.
@@ -313,7 +314,8 @@ internal sealed class FaultSimulator : IDisposable
     }
 
     private static bool IsAboutPolicy(FederationEvent.AttemptFailed failure) => failure.Dropped.Any(
-        dropout => dropout.Number == HospitalFaults.RoundsAbovePolicy || dropout.Number == PrivacyFaults.BudgetExhausted);
+        dropout =>
+            dropout.Number == HospitalFaults.RoundsAbovePolicy || dropout.Number == PrivacyFaults.BudgetExhausted);
 
     // After faults, a hospital may have missed the end of a job. It then frees the job after a day of silence.
     private void CheckIdle()

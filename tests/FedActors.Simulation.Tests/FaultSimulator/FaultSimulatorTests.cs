@@ -10,7 +10,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
-/// <summary>Runs the <see cref="FaultSimulator"/>. SeededFaults.md lists the planted faults that it must find.</summary>
+/// <summary>Runs the <see cref="FaultSimulator"/>. SeededFaults.md lists the planted faults that it must
+/// find.</summary>
 public sealed class FaultSimulatorTests
 {
     private const int FixedSeeds = 150;
@@ -219,13 +220,13 @@ public sealed class FaultSimulatorTests
     [Test]
     public void A_hospital_that_refuses_a_job_is_asked_once_and_named_in_every_round()
     {
-        var job = Scenario.Noisy("long", rounds: Scenario.MostRounds);
+        var job = Scenario.Noisy("long", rounds: Scenario.MaxRounds);
         var lines = new List<string>();
 
         var run = Run(1, Calm with { Hospitals = Scenario.Name(5), Jobs = [job] }, lines.Add);
 
         Assert.That(ListRounds(run, "long").Select(round => round.Dropped.Single().Number),
-            Has.Exactly(Scenario.MostRounds).EqualTo(HospitalFaults.RoundsAbovePolicy));
+            Has.Exactly(Scenario.MaxRounds).EqualTo(HospitalFaults.RoundsAbovePolicy));
         Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
         Assert.That(lines.Count(line => line.Contains("h1/agent gets Offered")), Is.InRange(1, 2));
     }
@@ -293,7 +294,7 @@ public sealed class FaultSimulatorTests
     [Category("Slow")]
     public void More_jobs_than_may_run_at_once_all_finish()
     {
-        var count = SchedulerMachine.MostRunning + 3;
+        var count = SchedulerMachine.MaxRunning + 3;
         var jobs = Enumerable.Range(1, count).Select(number => Scenario.Train($"job-{number}", rounds: 1));
 
         var run = Run(2, Calm with { Jobs = [.. jobs], LongestWork = _ => 8 });
@@ -319,8 +320,8 @@ public sealed class FaultSimulatorTests
         Assert.That(run.Invariants.Failures, Is.Empty);
     }
 
-    /// <summary>The Cake target Faults runs this method: new seeds for some minutes, or one seed with its whole history.
-    /// </summary>
+    /// <summary>The Cake target Faults runs this method: new seeds for some minutes, or one seed with its whole
+    /// history.</summary>
     [Test, Explicit, Category("Measurement")]
     public void New_seeds_break_no_invariant()
     {

@@ -24,7 +24,7 @@ internal sealed class SimulatedLedger(FaultSimulator world, string scope) : ISto
     public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now) =>
         Store(Ledger.Charge(request, limit, now));
 
-    public LedgerDecision Witness(SignedLedgerHead held, SitePublicKey own, DateTimeOffset now)
+    public LedgerDecision Witness(SignedLedgerHead held, SigningPublicKey own, DateTimeOffset now)
     {
         _hashes[Ledger.Head.Sequence] = Ledger.Head.Hash;
         Digest? hash = _hashes.TryGetValue(held.Head.Sequence, out var known) ? known : null;
@@ -62,26 +62,26 @@ internal sealed class SimulatedStore(FaultSimulator world) : IJobStore
 
     public ImmutableArray<string> ListJobs() => _disk.ListJobs();
 
-    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) => _disk.Read(job, file);
+    public IReadOnlyList<byte[]>? Read(string job, JobFileKind file) => _disk.Read(job, file);
 
-    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts)
+    public void Write(string job, JobFileKind file, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
         if (world.Strikes(world.Faults.WriteFailure))
             throw new FaultException(new Fault(HospitalFaults.JobFilesUnusable, "The disk is full.", "", ""));
-        if (file == KeptFile.Keys)
+        if (file == JobFileKind.Keys)
             world.Invariants.HubView.NoteKeys(parts[0].Span);
         Writes++;
         _disk.Write(job, file, parts);
     }
 
-    public void Delete(string job, KeptFile file) => _disk.Delete(job, file);
+    public void Delete(string job, JobFileKind file) => _disk.Delete(job, file);
 
     public MemoryJobStore Copy()
     {
         var copy = new MemoryJobStore();
         foreach (var job in _disk.ListJobs())
         {
-            foreach (var file in Enum.GetValues<KeptFile>())
+            foreach (var file in Enum.GetValues<JobFileKind>())
             {
                 if (_disk.Read(job, file) is { } parts)
                     copy.Write(job, file, [.. parts.Select(part => (ReadOnlyMemory<byte>)part)]);

@@ -20,21 +20,21 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>A hospital's node. Its journal, job files, ledger and release record survive a kill.</summary>
-internal sealed class HospitalNode : Node, IUpdateCache
+internal sealed class HospitalNode : Node, IJobHistoryCache
 {
     /// <summary>A copy of a disk without a ledger.</summary>
     /// <param name="Entries">Of the book.</param>
     public sealed record Disk(int Entries, int Releases, MemoryJobStore Files, ImmutableArray<RecordHead> Remembered);
 
-    private readonly SiteKey _key;
+    private readonly SigningKey _key;
     private readonly SimulatedChain _decided;
     private readonly SimulatedChain _released;
     private int _announced;
     private HospitalSite _site;
-    private SitePrivacy? _told;
-    private StudyBook? _toldBook;
+    private HospitalPrivacyOptions? _told;
+    private StudyLog? _toldStudyLog;
 
-    public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key) : base(world)
+    public HospitalNode(FaultSimulator world, HospitalId id, SigningKey key) : base(world)
     {
         Id = id;
         _key = key;
@@ -43,7 +43,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
         Ledger = new SimulatedLedger(world, $"{id}");
         var random = new SeededSource(world.Time.DrawSeed());
         Roster = world.Identity.Roster;
-        var security = new SiteSecurity(key, Roster, random) { Newest = () => Roster };
+        var security = new SecureAggregationOptions(key, Roster, random) { Newest = () => Roster };
         Store = new SimulatedStore(world);
         Officer = new Officer(world, id);
         _decided = new SimulatedChain(() => Officer.Events.Count);
@@ -54,9 +54,9 @@ internal sealed class HospitalNode : Node, IUpdateCache
             Store = Store,
             Folds = this,
             KeepResult = (job, outcome) => world.Invariants.CheckResult(job, [.. outcome.Result ?? []]),
-            Studies = new SiteStudies(Officer, new StudyReader(Scenario.Analyse), world.Time),
+            Studies = new HospitalStudies(Officer, new StudyReader(Scenario.Analyse), world.Time),
             ReadPrivacy = () => _site!.Privacy!,
-            Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time),
+            Privacy = new HospitalPrivacyOptions(ChoosePolicy(scenario), Ledger, null, random, world.Time),
         };
         Officer.Add(new StudyEvent.ScopeRecorded(default, PrivacyScope.Identify(Ledger.Ledger), "", ""));
     }
@@ -89,7 +89,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
     public SimulatedStore Store { get; }
 
     // This hospital shares nothing. The checks only watch it fold.
-    JobHistory? IUpdateCache.Newest => null;
+    JobHistory? IJobHistoryCache.Newest => null;
 
     public SimulatedConnection Connection { get; private set; } = null!;
 
@@ -100,7 +100,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
 
     /// <summary>Whether the hospital has signed the job's result, and has not released it.</summary>
     public bool HoldsBack(string job) =>
-        Store.Read(job, KeptFile.Result) is [var bytes] && OutcomeJson.Read<KeptResult>(bytes)?.Hold is not null;
+        Store.Read(job, JobFileKind.Result) is [var bytes] && OutcomeJson.Read<StoredResult>(bytes)?.Hold is not null;
 
     public override string ToString() => $"{Id}";
 
@@ -137,8 +137,8 @@ internal sealed class HospitalNode : Node, IUpdateCache
 
     public override object AddNews(object input)
     {
-        if (!ReferenceEquals(_toldBook, Officer.Read()))
-            input = new HospitalMachine.BookChanged(_toldBook = Officer.Read(), input);
+        if (!ReferenceEquals(_toldStudyLog, Officer.Read()))
+            input = new HospitalMachine.StudyLogChanged(_toldStudyLog = Officer.Read(), input);
         KnownEntries = Officer.Events.Count;
         if (ReferenceEquals(_told, _site.Privacy))
             return input;
@@ -147,14 +147,14 @@ internal sealed class HospitalNode : Node, IUpdateCache
         return new HospitalMachine.PolicyChanged(_told, input);
     }
 
-    JobHistory IUpdateCache.Begin(Func<JobHistory> begin)
+    JobHistory IJobHistoryCache.Begin(Func<JobHistory> begin)
     {
         var first = begin();
         World.Accomplice.Follow(first);
         return first;
     }
 
-    JobHistory? IUpdateCache.Update(JobHistory before, SealedSum sum, Func<JobHistory?> update)
+    JobHistory? IJobHistoryCache.Update(JobHistory before, SealedSum sum, Func<JobHistory?> update)
     {
         var next = update();
         if (next is not null)
@@ -186,14 +186,14 @@ internal sealed class HospitalNode : Node, IUpdateCache
     protected override SimulatedActor CreateRoot()
     {
         _told = null;
-        _toldBook = null;
+        _toldStudyLog = null;
         return new(this, "agent", parent: null, () => new HospitalMachine(_site), Journal);
     }
 
     protected override void StartActors()
     {
         if (World.Scenario.PutsBackDisk)
-            _site = _site with { Keeper = CreateKeeper() };
+            _site = _site with { RollbackDetector = CreateKeeper() };
         StartRoot();
         var random = new SeededSource(World.Time.DrawSeed());
         Connection = new SimulatedConnection(
@@ -210,7 +210,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
 
     protected override TimeSpan DrawDowntime() => World.Time.UpTo(World.Time.Choose(1, 1, 15));
 
-    private RecordKeeper CreateKeeper() => new(_site, _decided, _released, Remembered, log: _ => { })
+    private RollbackDetector CreateKeeper() => new(_site, _decided, _released, Remembered, log: _ => { })
     {
         Save = heads =>
         {
@@ -224,15 +224,16 @@ internal sealed class HospitalNode : Node, IUpdateCache
     private HospitalPolicy ChoosePolicy(Scenario scenario) => new(
         $"{Id}", [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
         PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumHospitals: 1,
-        MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
-        MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,
+        MinimumPatients: 0, PrivacyRange.MinNoiseMultiplier, MaximumSamplingRate: 1,
+        MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MaxRounds : 1000, MinimumSurvivors: 3,
         AssumedColluders: 1)
     {
         ReviewsResults = scenario.Reviewers.Contains(Id),
     };
 
     // The ledger is charged when the work begins. The answer comes later, if the node still lives.
-    private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent) : Mailbox(hospital, name, agent)
+    private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent)
+        : Mailbox(hospital, name, agent)
     {
         private readonly StepExecutor _trainer = new(hospital._site, _ => { });
         private StepExecutor.Train? _task;
@@ -268,7 +269,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
             {
                 _task = null;
                 // A trainer may notice too late that its round is over.
-                var isCancelled = task.Stop.IsCancellationRequested && Time.Chance(0.5);
+                var isCancelled = task.CancellationToken.IsCancellationRequested && Time.Chance(0.5);
                 Parent!.Post(isCancelled ? new StepExecutor.Cancelled(task) : result, this);
                 Finish();
             });
@@ -281,8 +282,8 @@ internal sealed class HospitalNode : Node, IUpdateCache
 
         protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
         {
-            if (message is RecordKeeper.Turn turn)
-                sender!.Post(hospital._site.Keeper!.Exchange(turn.Shown), this);
+            if (message is RollbackDetector.Turn turn)
+                sender!.Post(hospital._site.RollbackDetector!.Exchange(turn.Shown), this);
             else if (_inbox.Receive((StudyProtocol.IStudyQuestion)message) is { } answer)
                 sender!.Post(answer, this);
             Finish();

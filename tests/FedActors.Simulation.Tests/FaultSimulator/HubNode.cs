@@ -151,7 +151,8 @@ internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
         SimulatedActor parent, Effect.StartChild start, Func<StateMachine> create, string? journal)
     {
         var name = parent.Parent is null ? start.Child.Name : $"{parent.Name}/{start.Child.Name}";
-        var child = new SimulatedActor(this, name, parent, create, journal is null ? null : World.Database.Open(journal));
+        var child =
+            new SimulatedActor(this, name, parent, create, journal is null ? null : World.Database.Open(journal));
         parent.Adopt(start.Child, child);
     }
 

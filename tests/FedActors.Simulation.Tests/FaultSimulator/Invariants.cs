@@ -52,7 +52,7 @@ internal sealed class Invariants(FaultSimulator world)
     private readonly Dictionary<(string Job, int Round, HospitalId Hospital), List<Update>> _updates = [];
     private readonly Dictionary<(RoundId Id, HospitalId Hospital), int> _releases = [];
     private readonly Dictionary<string, List<FederationEvent.RoundCommitted>> _committed = [];
-    private readonly Dictionary<RoundId, Offer> _offers = [];
+    private readonly Dictionary<RoundId, RoundOffer> _offers = [];
     private readonly Dictionary<HospitalId, PrivacyBudget> _spent = [];
     private readonly Dictionary<(string Job, HospitalId Hospital), Digest> _snapshots = [];
     private readonly Dictionary<(Digest View, HospitalId Hospital), ByteString> _uploads = [];
@@ -258,7 +258,8 @@ internal sealed class Invariants(FaultSimulator world)
             Require(!hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
             Require(CountRecorded(hospital, id) > 0, $"{hospital} answers {id}, but its release record has no entry.");
             Require(
-                hospital.Store.Read(id.Job, KeptFile.Keys) is not null, $"{hospital} answers {id} without key file.");
+                hospital.Store.Read(id.Job, JobFileKind.Keys) is not null,
+                $"{hospital} answers {id} without key file.");
             CheckApproval(hospital, id.Job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
             world.OldDisk.CheckRelease(hospital, _offers.GetValueOrDefault(id)?.Invited ?? []);
         }
@@ -307,32 +308,32 @@ internal sealed class Invariants(FaultSimulator world)
     private void CheckPermit(HospitalNode hospital, StepExecutor.Train task)
     {
         var job = task.Offer.Id.Job;
-        Require(task.Permit.Job.IsGenuine(world.Identity.Roster)
-            && task.Permit.Job.Job.Identity == task.Round.Run.Compiled.Identity,
+        Require(task.Authorization.Job.HasValidSignature(world.Identity.Roster)
+            && task.Authorization.Job.Job.Identity == task.Round.Run.Compiled.Identity,
             $"Invariant 10: {hospital} computes {job}, which nobody has signed.");
-        _snapshots.TryAdd((job, hospital.Id), task.Permit.Snapshot);
+        _snapshots.TryAdd((job, hospital.Id), task.Authorization.Snapshot);
         Require(hospital.Officer.Events.OfType<StudyEvent.JobBegun>().Count(begun => begun.Job == job) == 1,
             $"Invariant 10: {hospital} computes {job}, but its book does not say so once.");
     }
 
-    /// <param name="book">The entries that the hospital's agent could know.</param>
-    private void CheckApproval(HospitalNode hospital, string job, List<StudyEvent> book)
+    /// <param name="studyLog">The entries that the hospital's agent could know.</param>
+    private void CheckApproval(HospitalNode hospital, string job, List<StudyEvent> studyLog)
     {
         var plan = FindTerms(job);
-        var decision = book.LastOrDefault(entry => entry is StudyEvent.Restored
+        var decision = studyLog.LastOrDefault(entry => entry is StudyEvent.Restored
             || (entry as StudyEvent.StudyApproved)?.Study == plan.Study
             || (entry as StudyEvent.StudyRefused)?.Study == plan.Study);
         Require(decision is StudyEvent.StudyApproved,
             $"Invariant 10: {hospital} releases for {job} without an approved study.");
         Require(((StudyEvent.StudyApproved)decision).Snapshot == _snapshots[(job, hospital.Id)],
             $"Invariant 10: {hospital} releases for {job} after its snapshot was replaced.");
-        var versions = book.OfType<StudyEvent.StudyReceived>().Select(entry => entry.Study.Plan)
+        var versions = studyLog.OfType<StudyEvent.StudyReceived>().Select(entry => entry.Study.Plan)
             .Where(study => study.Name == plan.Study).Select(study => study.Version).ToList();
         Require(versions.SequenceEqual(versions.Distinct().Order()), $"An old version has returned at {hospital}.");
         if (((StudyEvent.StudyApproved)decision).Version > 1)
             return;
-        var decided = book.OfType<StudyEvent.JobDecided>().Select(entry => entry.Job);
-        var unasked = book.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided)
+        var decided = studyLog.OfType<StudyEvent.JobDecided>().Select(entry => entry.Job);
+        var unasked = studyLog.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided)
             .Where(world.Scenario.IsUnplanned);
         var counts = unasked.Distinct().Where(name => FindTerms(name).Study == plan.Study)
             .CountBy(name => world.Scenario.Open(name).Job.HasNoise);
@@ -380,7 +381,8 @@ internal sealed class Invariants(FaultSimulator world)
 
     // A hospital that has restarted may have made several updates for one attempt, each with its own noise.
     private static List<Update> ListSums(List<List<Update>> made) =>
-        made.Skip(1).Aggregate(made[0], (sums, next) => [.. from sum in sums from update in next select sum.Add(update)]);
+        made.Skip(1)
+            .Aggregate(made[0], (sums, next) => [.. from sum in sums from update in next select sum.Add(update)]);
 
     // No hospital lies in a simulation, and no ledger or database is restored from a copy.
     private void CheckDropouts(ImmutableArray<Dropout> dropped)
@@ -399,7 +401,7 @@ internal sealed class Invariants(FaultSimulator world)
         var run = world.Scenario.Open(ended.Job);
         var isTrue = ended.Stage switch
         {
-            JobStage.Done => _committed.GetValueOrDefault(ended.Job)?.Count == run.Limits.MostRounds,
+            JobStage.Done => _committed.GetValueOrDefault(ended.Job)?.Count == run.Limits.MaxRounds,
             JobStage.Aborted => journal.Events.LastOrDefault(@event =>
                 (@event as SchedulerEvent.AbortAsked)?.Job == ended.Job
                 || (@event as SchedulerEvent.JobSubmitted)?.Job == ended.Job) is SchedulerEvent.AbortAsked,
@@ -423,7 +425,8 @@ internal sealed class Invariants(FaultSimulator world)
         if (world.OldDisk.HasLost && reason.IsAnyOf(StudyFaults.ApprovalRefused, StudyFaults.JobRunsOnce))
             return true;
         if (reason == StudyFaults.ApprovalRefused)
-            return books.Any(book => book.OfType<StudyEvent.StudyRefused>().Any(refused => refused.Study == study));
+            return books.Any(
+                studyLog => studyLog.OfType<StudyEvent.StudyRefused>().Any(refused => refused.Study == study));
         if (reason == StudyFaults.JobRunsOnce)
             return books.Any(book => CountSnapshots(book, study) > 1);
         if (reason == JobFaults.NoModelToStartFrom)
@@ -435,10 +438,11 @@ internal sealed class Invariants(FaultSimulator world)
         return world.HasHadFaults && reason.IsAnyOf(
             JobFaults.TooFewHospitals, HubFaults.HospitalRequired, SumFaults.SecaggTooFew,
             SumFaults.SecaggSecretsLost, SumFaults.ResultHeld, HubFaults.DirectAttemptLost,
-            StudyFaults.LedgerUnavailable, HospitalFaults.StudyBookUnusable, JobFaults.SignerUnknown);
+            StudyFaults.LedgerUnavailable, HospitalFaults.StudyLogUnusable, JobFaults.SignerUnknown);
     }
 
-    private static int CountSnapshots(List<StudyEvent> book, string study) => book.OfType<StudyEvent.StudyApproved>()
+    private static int CountSnapshots(List<StudyEvent> studyLog, string study) =>
+        studyLog.OfType<StudyEvent.StudyApproved>()
         .Where(approval => approval.Study == study).DistinctBy(approval => approval.Snapshot).Count();
 
     /// <summary>A clear update, or a sum of such updates.</summary>
@@ -446,7 +450,7 @@ internal sealed class Invariants(FaultSimulator world)
     {
         public Update Add(Update other)
         {
-            var (sum, size) = (new byte[Bytes.Length], Round.Code.RingBits / 8);
+            var (sum, size) = (new byte[Bytes.Length], Round.Encoding.RingBits / 8);
             for (var at = 0; at < sum.Length; at += size)
             {
                 var word = BitConverter.GetBytes(unchecked(ReadWord(at, size) + other.ReadWord(at, size)));

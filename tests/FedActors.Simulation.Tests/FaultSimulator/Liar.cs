@@ -25,7 +25,7 @@ internal sealed class Liar(FaultSimulator world)
         if (message is Offered honest && world.Accomplice.Change(honest) is { } forged)
             return forged;
         var canLie = message is Offered or Sums { Rounds.IsEmpty: false } or Inbox or Survivors or UnmaskRequest
-            or KeyProtocol.Members or ResultProtocol.ResultOffered or ResultProtocol.ReleaseWanted
+            or KeyProtocol.Members or ResultProtocol.ResultOffered or ResultProtocol.ReleaseRequested
             or StudyProtocol.StudyRelayed { Study.Plan.Version: > 1 };
         if (!canLie || !world.Strikes(world.Faults.Lie))
             return message;
@@ -40,11 +40,11 @@ internal sealed class Liar(FaultSimulator world)
             Inbox inbox => LeaveOut(inbox, receiver),
             Survivors survivors => survivors with { Hospitals = LeaveOut(survivors.Hospitals) },
             UnmaskRequest request => request with { Signatures = request.Signatures.SetItem(0, request.Signatures[1]) },
-            KeyProtocol.Members members => members with { Hellos = LeaveOut(members.Hellos) },
+            KeyProtocol.Members members => members with { Announcements = LeaveOut(members.Announcements) },
             ResultProtocol.ResultOffered offered =>
                 offered with { Result = offered.Result with { Content = Flip(offered.Result.Content) } },
             StudyProtocol.StudyRelayed relayed => new StudyProtocol.StudyRelayed(Replace(relayed.Study)),
-            _ => (ResultProtocol.ReleaseWanted)message with { Verdicts = [] },
+            _ => (ResultProtocol.ReleaseRequested)message with { Verdicts = [] },
         };
     }
 
@@ -70,7 +70,7 @@ internal sealed class Liar(FaultSimulator world)
         return Time.Choose([first, renumbered, .. world.Amendments[first.Plan.Name]]);
     }
 
-    private Offer Change(Offer offer) => Time.Choose(
+    private RoundOffer Change(RoundOffer offer) => Time.Choose(
         offer with { IsGuarded = !offer.IsGuarded },
         offer with { Invited = LeaveOut(offer.Invited) },
         offer with { Serial = offer.Serial - 1 },

@@ -25,7 +25,7 @@ internal sealed class Network(FaultSimulator world)
         var hub = (HubNode)asker.Node;
         var lead = hub.Lead;
         message = world.OldDisk.Hide(hospital.Id, message);
-        var say = new GatewayMachine.Say(hospital.Id, world.Liar.Change(hospital.Id, message));
+        var say = new GatewayMachine.SendToHospital(hospital.Id, world.Liar.Change(hospital.Id, message));
         Pass(hub, hospital, say.Message, () =>
         {
             if (hub.Lead == lead && hub.Root is not null)

@@ -6,7 +6,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
-/// <summary>A hospital's data officer, and the book of studies on the hospital's disk. The officer approves whatever
+/// <summary>A hospital's data officer, and the study log on the hospital's disk. The officer approves whatever
 /// arrives, and accepts each result, after a while. Now and then, the officer withdraws or renews a snapshot.</summary>
 internal sealed class Officer(FaultSimulator world, HospitalId hospital) : MemoryBook
 {
@@ -22,7 +22,7 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
         var isOfNode = @event is StudyEvent.StudyReceived or StudyEvent.JobReceived or StudyEvent.JobBegun
             or StudyEvent.ResultHeld or StudyEvent.Restored;
         if (isOfNode && world.Strikes(world.Faults.WriteFailure))
-            throw new FaultException(new Fault(HospitalFaults.StudyBookUnusable, "The disk is full.", "", ""));
+            throw new FaultException(new Fault(HospitalFaults.StudyLogUnusable, "The disk is full.", "", ""));
         world.Time.Note($"the book of {hospital} gets {@event.GetType().Name}");
         base.Add(@event);
         if (@event is StudyEvent.Restored)

@@ -9,7 +9,7 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>The links of a record in memory. No link ever returns.</summary>
-internal sealed class SimulatedChain(Func<int> countEntries) : IChain
+internal sealed class SimulatedChain(Func<int> countEntries) : IHashChain
 {
     private ImmutableList<Digest> _links = [];
     private long _made;
@@ -60,11 +60,11 @@ internal sealed class OldDisk(FaultSimulator world)
     }
 
     /// <summary>A hospital is about to mark itself as restored.</summary>
-    public void CheckAlarm(HospitalId hospital, IEnumerable<StudyEvent> book)
+    public void CheckAlarm(HospitalId hospital, IEnumerable<StudyEvent> studyLog)
     {
         Invariants.Require(hospital == _victim?.Id && HasLost, $"{hospital} has lost nothing, but raises an alarm.");
         // A second witness may know of more decisions than the first.
-        var known = book.OfType<StudyEvent.Restored>().Select(restore => restore.Loss!.Seen.Decisions).ToList();
+        var known = studyLog.OfType<StudyEvent.Restored>().Select(restore => restore.Loss!.Seen.Decisions).ToList();
         Invariants.Require(known.Distinct().Count() == known.Count, $"{hospital} raises the same alarm again.");
     }
 
@@ -93,6 +93,7 @@ internal sealed class OldDisk(FaultSimulator world)
             victim.Officer.Add(new StudyEvent.LedgerReconciled(default, Officer: "", Record: default));
 
         bool IsLost(RecordHead head) =>
-            head.Hospital == victim.Id && (head.Book.Entries > copy.Entries || head.Releases.Entries > copy.Releases);
+            head.Hospital == victim.Id
+                && (head.StudyLog.Entries > copy.Entries || head.Releases.Entries > copy.Releases);
     }
 }

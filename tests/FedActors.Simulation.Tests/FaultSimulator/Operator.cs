@@ -33,10 +33,11 @@ internal sealed class Operator(FaultSimulator world)
         var job = Scenario.Qualify(name);
         var hospital = $"{world.Time.Choose(world.Scenario.Hospitals)}";
         Command(world.Time.Choose<object>(
-            new SchedulerProtocol.Pause(job, "A test."), new SchedulerProtocol.Resume(job), new SchedulerProtocol.Resume(job),
+            new SchedulerProtocol.Pause(job, "A test."), new SchedulerProtocol.Resume(job),
+            new SchedulerProtocol.Resume(job),
             new SchedulerProtocol.Abort(job, "A test."), world.Sign(name),
             new SchedulerProtocol.Suspend(hospital, "A test."), new SchedulerProtocol.Suspend(hospital, null),
-            new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted())));
+            new SchedulerProtocol.Ask(job, new JobProtocol.RecordsRequested())));
     }
 
     /// <summary>A data officer makes a mistake in a policy file, and corrects it a moment later.</summary>

@@ -48,7 +48,7 @@ internal sealed record Scenario(
     /// <summary>The job with this name breaks the policy of the first hospital, and needs that hospital.</summary>
     public const string Refused = "refused";
 
-    public const int MostRounds = 20;
+    public const int MaxRounds = 20;
 
     private const string Dataset = "small";
 
@@ -96,7 +96,8 @@ internal sealed record Scenario(
     /// <summary>Each job with noise costs an epsilon of 2.</summary>
     public PrivacyBudget Budget { get; init; } = new(10, 1e-3);
 
-    /// <summary>The longest time of one round's work at a hospital, in seconds. Each round takes at least half.</summary>
+    /// <summary>The longest time of one round's work at a hospital, in seconds. Each round takes at least
+    /// half.</summary>
     public Func<AnalysisRun, double> LongestWork { get; init; } = run => run.Limits.RunsScript ? 8 : 0.6;
 
     public static ImmutableArray<HospitalId> Name(int hospitals) => MadeUpStudy.NameHospitals(hospitals);
@@ -203,7 +204,7 @@ internal sealed record Scenario(
         """, "job.conf", []).Compile().Within(ChooseStudy(name));
 
     public static CompiledJob Forbidden(ImmutableArray<HospitalId> hospitals) =>
-        RequireAll(Noisy(Refused, MostRounds), hospitals);
+        RequireAll(Noisy(Refused, MaxRounds), hospitals);
 
     // The vectors of the third program are too large for a message and for the journal.
     public static CompiledJob Program(string name) => Plan(name, rounds: 2)
@@ -222,8 +223,9 @@ internal sealed record Scenario(
         if (job.Settings.Analysis != TrainKind.Key)
             return AnalysisCatalog.BuiltIn.Create(job);
         // A later job can only start from a result that describes its model.
-        var description = new Publication(new Disclosure(0), (_, result) => result.WithModel(Plans.BindUnscaled(job)));
-        return new Sequence(Plans.OnlyTraining(job), description);
+        var description =
+            new PublicationStage(new AnalysisLimits(0), (_, result) => result.WithModel(Plans.BindUnscaled(job)));
+        return new AnalysisSequence(Plans.OnlyTraining(job), description);
     }
 
     private static SmallJob Plan(string name, int rounds) =>

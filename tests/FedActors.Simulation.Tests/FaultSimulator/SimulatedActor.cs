@@ -156,7 +156,7 @@ internal class SimulatedActor : Mailbox
     }
 
     /// <summary>Whether the history leaves this input out.</summary>
-    protected virtual bool IsRoutine(object message) => message.GetType().Name is "Look" or "Tick";
+    protected virtual bool IsRoutine(object message) => message.GetType().Name is "Tick";
 
     protected virtual void Send(Mailbox receiver, object message, Mailbox? replyTo) => receiver.Post(message, replyTo);
 

@@ -89,11 +89,11 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
             var lead = delivery.From;
             switch (delivery.Letter.Message)
             {
-                case SessionProtocol.FileWanted wanted when _uploads.TryGetValue(wanted.File, out var file):
+                case SessionProtocol.FileRequested wanted when _uploads.TryGetValue(wanted.File, out var file):
                     var hub = (HubNode)lead.Askers[delivery.Letter.Conversation].Node;
                     Transfer(lead, () => hub.Gateway.TakeFile(hospital.Id, Copy(file)));
                     break;
-                case SessionProtocol.FileWanted:
+                case SessionProtocol.FileRequested:
                     break;
                 case var message:
                     hospital.Root!.Post(message, Relay(delivery));

@@ -30,14 +30,14 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
 
     protected override void Receive(object message, Mailbox? sender)
     {
-        if (message is GatewayMachine.Say say)
+        if (message is GatewayMachine.SendToHospital say)
             Lead!.Down[say.Hospital].NoteSent(sender!, say.Message);
         base.Receive(message, sender);
     }
 
     protected override void Send(Mailbox receiver, object message, Mailbox? replyTo)
     {
-        if (message is SessionProtocol.Challenge or SessionProtocol.Mail or SessionProtocol.Heard)
+        if (message is SessionProtocol.Challenge or SessionProtocol.Mail or SessionProtocol.Acknowledged)
             Invariants.Require(hub.HasTurn, "A node answers a hospital after it has resigned.");
         if (message is not IFromHospital answer)
         {
@@ -71,7 +71,7 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
             case GatewayMachine.AwaitFile file:
                 Lead!.Up[file.Hospital].CheckArrival(Find(file.Asker)!, file.Message);
                 Lead.Awaited[(file.Hospital, file.Message.GetPayload().File!.Value)] = file;
-                Lead.Down[file.Hospital].NoteSent(Find(file.Asker)!, new SessionProtocol.FileWanted(default));
+                Lead.Down[file.Hospital].NoteSent(Find(file.Asker)!, new SessionProtocol.FileRequested(default));
                 AnswerAtOnce(new GatewayMachine.FileAwaited(file, IsAllowed: true));
                 break;
             case not (GatewayMachine.CloseJobFiles or GatewayMachine.CloseHospitalFiles

@@ -15,7 +15,7 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
 {
     private const string Identity = "identity";
 
-    private OpenConsole? _console;
+    private RunningConsole? _console;
     private ConsoleUser? _user;
     private ConsoleClient? _browser;
     private string _token = "";
@@ -61,7 +61,7 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
         if (_console is not null)
             return;
         _user = new ConsoleUser(await ConnectAsync(default));
-        _console = await OpenConsole.StartAsync(_user, port: 0, clock);
+        _console = await RunningConsole.StartAsync(_user, port: 0, clock);
         _browser = new ConsoleClient(_console.IssueLink());
         await _browser.LogInAsync();
         _token = await _browser.ReadTokenAsync();
@@ -104,9 +104,9 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
         return $"{name} {string.Join(' ', parts.Select(entry => $"{entry.FullName}={entry.Crc32}").Order())}";
     }
 
-    private Task<HubEndpoint> ConnectAsync(CancellationToken cancel) => HubEndpoint.ConnectAsync(
-        IdentityFolder, ProxyPlan.OfSystem with { Intercept = real => Intercept(real) },
-        new ProgressLog(_ => { }, clock), cancel);
+    private Task<HubEndpoint> ConnectAsync(CancellationToken cancellationToken) => HubEndpoint.ConnectAsync(
+        IdentityFolder, ProxyOptions.OfSystem with { Intercept = real => Intercept(real) },
+        new ProgressLog(_ => { }, clock), cancellationToken);
 
     private Outcome Type(string command)
     {

@@ -52,7 +52,7 @@ internal static class Fields
             yield return MakeList(field.Type, []);
             var lost = random.Next(items.Count);
             if (items.Count > 1)
-                yield return MakeList(field.Type, [.. items.Where((_, place) => place != lost)]);
+                yield return MakeList(field.Type, [.. items.Where((_, index) => index != lost)]);
             yield break;
         }
         if (field.Type == typeof(string))
@@ -98,8 +98,8 @@ internal static class Fields
         if (outer.Value is null)
             return [];
         if (ListItems(outer) is { } items)
-            return items.Select((item, place) => new Field(outer.Path, FindItemType(outer.Type)!, item, value =>
-                outer.Replace(MakeList(outer.Type, [.. items[..place], value, .. items[(place + 1)..]]))));
+            return items.Select((item, index) => new Field(outer.Path, FindItemType(outer.Type)!, item, value =>
+                outer.Replace(MakeList(outer.Type, [.. items[..index], value, .. items[(index + 1)..]]))));
         return ListMembers(outer.Value.GetType()).Select(member => new Field(
             Append(outer.Path, member), member.FieldType, member.GetValue(outer.Value), value =>
             {

@@ -8,14 +8,14 @@ namespace FedActors.Simulation.Tests.LyingHub;
 [Category("Slow")]
 public sealed class KnownLiesTests
 {
-    private List<Scene> _story;
+    private List<Scene> _description;
     private LyingHubFuzzer _fuzzer;
 
     [OneTimeSetUp]
     public async Task RecordAsync()
     {
-        _story = await TrueStory.ReadAsync();
-        _fuzzer = new LyingHubFuzzer(_story);
+        _description = await TrueStory.ReadAsync();
+        _fuzzer = new LyingHubFuzzer(_description);
     }
 
     [OneTimeTearDown]
@@ -139,7 +139,7 @@ public sealed class KnownLiesTests
     }
 
     private Scene FindScene(string command) =>
-        _story.Last(scene => scene.Command.StartsWith(command, StringComparison.Ordinal));
+        _description.Last(scene => scene.Command.StartsWith(command, StringComparison.Ordinal));
 
     private T FindReply<T>(string command) => FindScene(command).Exchanges.SelectMany(Message.ReadAll)
         .Select(message => message.Content).OfType<T>().First();

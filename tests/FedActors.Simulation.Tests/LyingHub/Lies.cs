@@ -24,22 +24,22 @@ internal sealed record Lie(Scene Scene, string Path, Falsehood Way, Func<List<Ex
 }
 
 /// <summary>Makes the lies for a story. The seed chooses among a list's items, and among the true replies.</summary>
-internal sealed class Lies(List<Scene> story, int seed)
+internal sealed class Lies(List<Scene> description, int seed)
 {
-    private const int MostDonors = 3;
+    private const int MaxDonors = 3;
 
     private readonly Random _random = new(seed);
 
     // Each value that the honest hub has sent, by its field.
     private readonly ILookup<(string Path, Type Type), Donor> _donors = (
-        from scene in story.Index()
+        from scene in description.Index()
         from message in scene.Item.Exchanges.SelectMany(Message.ReadAll)
         from field in message.ListFields()
         select (Key: (field.Path, field.Type), Donor: new Donor(scene.Index, message.Subject, field.Value)))
         .ToLookup(one => one.Key, one => one.Donor);
 
     /// <summary>Each way to falsify each field of each reply of each scene.</summary>
-    public List<Lie> List() => [.. story.Index().SelectMany(scene => List(scene.Item, scene.Index))];
+    public List<Lie> List() => [.. description.Index().SelectMany(scene => List(scene.Item, scene.Index))];
 
     // A careless lie would be caught by the description alone, and leave the signatures untested.
     private static object MakeConsistent(object content, string path)
@@ -52,9 +52,9 @@ internal sealed class Lies(List<Scene> story, int seed)
         return StudyDetails.Describe(study.Signed, evidence, [.. times], away: [], study.Jobs) with { New = study.New };
     }
 
-    private static List<Exchange>? Tell(Scene scene, int place, Message message, Field field, object? value)
+    private static List<Exchange>? Tell(Scene scene, int index, Message message, Field field, object? value)
     {
-        var truth = scene.Exchanges[place];
+        var truth = scene.Exchanges[index];
         byte[] body;
         try
         {
@@ -67,7 +67,7 @@ internal sealed class Lies(List<Scene> story, int seed)
         }
         if (body is null || body.SequenceEqual(message.Write(message.Content)))
             return null;
-        return [.. scene.Exchanges[..place], truth with { Body = body }, .. scene.Exchanges[(place + 1)..]];
+        return [.. scene.Exchanges[..index], truth with { Body = body }, .. scene.Exchanges[(index + 1)..]];
     }
 
     private IEnumerable<Lie> List(Scene scene, int time)
@@ -104,7 +104,7 @@ internal sealed class Lies(List<Scene> story, int seed)
     {
         var values = donors.Select(donor => donor.Value).Distinct().ToArray();
         _random.Shuffle(values);
-        return [.. values.Take(field.Path.Count('.') <= 1 ? MostDonors : 1)];
+        return [.. values.Take(field.Path.Count('.') <= 1 ? MaxDonors : 1)];
     }
 
     /// <param name="Time">The place of its scene in the story.</param>

@@ -6,9 +6,9 @@ namespace FedActors.Simulation.Tests.LyingHub;
 
 /// <summary>Runs a recorded command against a lie, and compares what it does with what it does against the truth.
 /// </summary>
-internal sealed partial class LyingHubFuzzer(List<Scene> story) : IAsyncDisposable
+internal sealed partial class LyingHubFuzzer(List<Scene> description) : IAsyncDisposable
 {
-    private static readonly string[] Marks = [HubsWord.Lead, HubsWord.LineLead, HubsWord.Mark("")];
+    private static readonly string[] Marks = [UnverifiedReply.Lead, UnverifiedReply.LineLead, UnverifiedReply.Mark("")];
 
     private readonly List<Allowance> _allowances = Allowance.ReadAll();
     private readonly StoppedClock _clock = new();
@@ -26,7 +26,7 @@ internal sealed partial class LyingHubFuzzer(List<Scene> story) : IAsyncDisposab
         var outcome = await RunAsync(lie.Scene, script);
         Told++;
         var shown = outcome.Shown;
-        if (shown.Contains(OwnFaults.Unexpected.Code()))
+        if (shown.Contains(InternalFaults.Unexpected.Code()))
             return $"The command crashes: {shown}";
         if (ControlCharacter().IsMatch(shown))
             return "The command shows a control character.";
@@ -48,10 +48,10 @@ internal sealed partial class LyingHubFuzzer(List<Scene> story) : IAsyncDisposab
         desk.Restore(scene.Files);
         if (scene.UsesConsole)
         {
-            desk.Intercept = new ReplayedHub(scene.Exchanges, scene, story).Intercept;
+            desk.Intercept = new ReplayedHub(scene.Exchanges, scene, description).Intercept;
             await desk.OpenConsoleAsync();
         }
-        var hub = new ReplayedHub(script, scene, story);
+        var hub = new ReplayedHub(script, scene, description);
         desk.Intercept = hub.Intercept;
         return await desk.RunAsync(scene) with { Sent = hub.Sent };
     }

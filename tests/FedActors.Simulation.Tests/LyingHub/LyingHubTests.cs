@@ -51,7 +51,7 @@ public sealed class LyingHubTests
         var lies = new Lies(story, seed: 1).List().ToArray();
         new Random(1).Shuffle(lies);
 
-        await TellAsync(story, lies, seed: 1, isEachToldOnce: true, mostFindings: 1);
+        await TellAsync(story, lies, seed: 1, isEachToldOnce: true, maxFindings: 1);
     }
 
     [Test]
@@ -72,17 +72,17 @@ public sealed class LyingHubTests
                 new Random(seed).Shuffle(all);
             await TestContext.Out.WriteLineAsync($"Seed {seed} has {all.Length} lies.");
             var lies = all.TakeWhile(_ => minutes == 0 || watch.Elapsed.TotalMinutes < minutes);
-            await TellAsync(story, lies, seed++, isEachToldOnce: false, mostFindings: only == "" ? 100 : 1);
+            await TellAsync(story, lies, seed++, isEachToldOnce: false, maxFindings: only == "" ? 100 : 1);
         }
         while (watch.Elapsed.TotalMinutes < minutes);
     }
 
     // A whole run takes long. So it goes on after a finding, and shows each one at once.
     private static async Task TellAsync(
-        List<Scene> story, IEnumerable<Lie> lies, int seed, bool isEachToldOnce, int mostFindings)
+        List<Scene> description, IEnumerable<Lie> lies, int seed, bool isEachToldOnce, int maxFindings)
     {
         var findings = new List<string>();
-        await using var fuzzer = new LyingHubFuzzer(story);
+        await using var fuzzer = new LyingHubFuzzer(description);
         var told = new HashSet<(string Path, Falsehood Way)>();
         foreach (var lie in lies)
         {
@@ -93,12 +93,13 @@ public sealed class LyingHubTests
                 continue;
             findings.Add($"Seed {seed}: {lie}. {fault}");
             await TestContext.Progress.WriteLineAsync(findings[^1]);
-            if (findings.Count == mostFindings)
+            if (findings.Count == maxFindings)
                 break;
         }
         if (findings.Count > 0)
             Assert.Fail(string.Join('\n', findings));
         Assert.That(told.Select(one => one.Way).Distinct(), Is.EquivalentTo(Enum.GetValues<Falsehood>()));
-        await TestContext.Out.WriteLineAsync($"Seed {seed}: {fuzzer.Told} lies in {story.Count} scenes fooled nobody.");
+        await TestContext.Out.WriteLineAsync(
+            $"Seed {seed}: {fuzzer.Told} lies in {description.Count} scenes fooled nobody.");
     }
 }

@@ -5,7 +5,7 @@ namespace FedActors.Simulation.Tests.LyingHub;
 /// <summary>Answers one command from the recording. It also knows the true answers of all other scenes, so a command
 /// that a lie leads astray gets what it asks for.</summary>
 /// <param name="script">The scene's exchanges. At most one of them is a lie.</param>
-internal sealed class ReplayedHub(List<Exchange> script, Scene scene, List<Scene> story)
+internal sealed class ReplayedHub(List<Exchange> script, Scene scene, List<Scene> description)
 {
     private readonly List<Exchange> _unused = [.. script];
 
@@ -43,7 +43,7 @@ internal sealed class ReplayedHub(List<Exchange> script, Scene scene, List<Scene
         }
         var unknown = new Exchange(request, Status: 404, MediaType: null, Body: []);
         return scene.Exchanges.FindLast(exchange => exchange.Request == request)
-            ?? story.SelectMany(other => other.Exchanges).LastOrDefault(exchange => exchange.Request == request)
+            ?? description.SelectMany(other => other.Exchanges).LastOrDefault(exchange => exchange.Request == request)
             ?? scene.Exchanges.FindLast(exchange => exchange.Path == unknown.Path)
             ?? unknown;
     }

@@ -18,7 +18,8 @@ internal sealed class FuzzCoverage
         "train: model.statistics", "train: evaluation.metrics", "train: evaluation.validation",
         "train: model.kind = cox", "train: target.time", "train: target.event", "train: target.start",
         "train: times", "train: model.kind = torch", "train: model.environment", "validate: model.environment",
-        "train: training.optimizer", "train: training.schedule", "train: training.epochs", "train: training.weight-decay",
+        "train: training.optimizer", "train: training.schedule", "train: training.epochs",
+        "train: training.weight-decay",
         "describe: target.time", "describe: target.event", "describe: target.start",
         .. FamilyCatalog.BuiltIn.Names.Where(name => FamilyCatalog.BuiltIn.Find(name) is not IProvenWithNoise)
             .Select(name => $"regression: family = {name}"),

@@ -69,7 +69,7 @@ internal sealed class HostileJob
         job.Set("analysis", "validate");
         job.Set("model.from", QuoteText(folder));
         job.AddCommonKeys();
-        job.AddMostRows();
+        job.AddMaxRows();
         return job;
     }
 
@@ -192,10 +192,10 @@ internal sealed class HostileJob
         };
         add();
         if (Analysis != "train")
-            AddMostRows();
+            AddMaxRows();
     }
 
-    private void AddMostRows() => Set("privacy.rows-per-patient", "1", "3", "1000", "1000");
+    private void AddMaxRows() => Set("privacy.rows-per-patient", "1", "3", "1000", "1000");
 
     private void AddInputs(params string[] columns)
     {
@@ -250,7 +250,8 @@ internal sealed class HostileJob
     {
         SetSometimes("model.kind", "mlp");
         var kind = Set("model.kind", "logistic-regression", "softmax", "linear-regression");
-        if (kind == "logistic-regression" && !_keys.Keys.Any(key => key.StartsWith("target", StringComparison.Ordinal) || key == "inputs"))
+        if (kind == "logistic-regression"
+            && !_keys.Keys.Any(key => key.StartsWith("target", StringComparison.Ordinal) || key == "inputs"))
             SetSometimes("formula", Quote($"died ~ {_draw.DrawTerms()}"));
         if (!_keys.ContainsKey("formula"))
             Set("target.column", ListTargets(kind));

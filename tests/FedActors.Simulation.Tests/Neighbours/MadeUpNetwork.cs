@@ -57,24 +57,24 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
     }
 
     /// <summary>Follows from the row's content. So a patient keeps her draws in a neighbouring table.</summary>
-    public static RowDraw DrawByContent(Table table, int row)
+    public static RowRandomness DrawByContent(Table table, int row)
     {
         var content = string.Join(' ', table.Columns.Select(column => column.Text(row)));
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(content));
-        return new RowDraw(hash[0], hash[1]);
+        return new RowRandomness(hash[0], hash[1]);
     }
 
-    public ValueTask<RunnerShapes> StartAsync(CancellationToken stop) =>
+    public ValueTask<RunnerShapes> StartAsync(CancellationToken cancellationToken) =>
         new(new RunnerShapes(BlockSize, [.. network.Files.Select(file => file.Length)]));
 
-    public ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken stop)
+    public ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken)
     {
         Read.Add(name);
         return new(float.TryParse(name, CultureInfo.InvariantCulture, out var pixel) ? [pixel, 1] : null);
     }
 
     public ValueTask ComputeAsync(
-        NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken stop)
+        NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken)
     {
         Assert.That(block.Seeds, Has.Length.EqualTo(BlockSize));
         Blocks++;
@@ -82,14 +82,16 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
         {
             var row = block.GetRow(place).ToArray();
             var shift = drift * (place + (byte)block.Seeds[place] / 256f) / row[1];
-            float[] logits = [.. weights.Chunk(Inputs).Select(own => TensorPrimitives.Dot(own, row.AsSpan(..Inputs)) + shift)];
+            float[] logits =
+                [.. weights.Chunk(Inputs).Select(own => TensorPrimitives.Dot(own, row.AsSpan(..Inputs)) + shift)];
             (pass == NetworkPass.Prediction ? logits : Differentiate(logits, row)).CopyTo(output, 0);
         }
         return default;
     }
 
     public ValueTask<BatchLoss> TrainAsync(
-        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop) =>
+        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
+        CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
     public ValueTask DisposeAsync() => default;

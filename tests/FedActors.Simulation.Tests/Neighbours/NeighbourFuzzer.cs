@@ -11,7 +11,7 @@ namespace FedActors.Simulation.Tests.Neighbours;
 /// <param name="networks">If given, all jobs train a network, whose file lies in this folder.</param>
 internal sealed class NeighbourFuzzer(string? networks = null)
 {
-    private const int MostDrafts = 5000;
+    private const int MaxDrafts = 5000;
     private const int DraftsOfRefused = 5;
     private const int SeedsPerAnalysis = 30;
     private const string Earlier = "earlier";
@@ -94,7 +94,7 @@ internal sealed class NeighbourFuzzer(string? networks = null)
     private async Task DraftAsync(int seed)
     {
         var aim = networks is null ? Aims[seed % Aims.Length] : new Aim("train");
-        var drafts = aim.Setting is { } setting && FuzzCoverage.IsRefused(setting) ? DraftsOfRefused : MostDrafts;
+        var drafts = aim.Setting is { } setting && FuzzCoverage.IsRefused(setting) ? DraftsOfRefused : MaxDrafts;
         var seeds = new Random(seed);
         for (var draft = 0; draft < drafts; draft++)
         {

@@ -21,15 +21,15 @@ namespace FedActors.Simulation.Tests.Neighbours;
 /// public state and the same noise.</summary>
 internal sealed class NeighbourJob
 {
-    private const int MostRepeats = 12;
+    private const int MaxRepeats = 12;
 
     private static readonly ImmutableArray<HospitalId> Cohort = [new("a"), new("b"), new("c")];
-    private static readonly ThrowawayConsortium Consortium = ThrowawayConsortium.Of(Cohort);
-    private static readonly PaperStudy Study = new(Consortium.Hub);
+    private static readonly EphemeralKeys Keys = EphemeralKeys.Of(Cohort);
+    private static readonly PaperStudy Study = new(Keys.Hub);
 
     private readonly AnalysisRun _run;
     private readonly List<RoundRecord> _rounds = [];
-    private State _state;
+    private AnalysisState _state;
 
     private NeighbourJob(AnalysisRun run, GlobalModel weights)
     {
@@ -70,7 +70,8 @@ internal sealed class NeighbourJob
         if (job.Terms.StartFrom is not null)
         {
             weights = earlier!.Weights;
-            var inherited = run.Heir!.Inherit(earlier.Result) ?? throw new InvalidOperationException("No model fits.");
+            var inherited = run.WarmStart!.Inherit(earlier.Result)
+                ?? throw new InvalidOperationException("No model fits.");
             var start = new JobStart(run.Model is null ? null : weights.Hash, inherited);
             run = AnalysisRun.Open(compiled with { Start = start }, AnalysisCatalog.BuiltIn.Create);
         }
@@ -85,19 +86,20 @@ internal sealed class NeighbourJob
     {
         var tables = new NeighbouringTables(random, _run.Job, maxPatients);
         var noise = random.Next();
-        var security = Consortium.SecurityOf(Cohort[0]);
+        var security = Keys.SecurityOf(Cohort[0]);
         await using var with = new WatchedHospital(Cohort[0], security, tables.With, noise);
         await using var without = new WatchedHospital(Cohort[0], security, tables.Without, noise);
         await using var changed =
             tables.Changed is null ? null : new WatchedHospital(Cohort[0], security, tables.Changed, noise);
-        var permit = new Permit(Study.Signed, Study.Sign(_run.Compiled).Job, Snapshot: default);
+        var permit = new JobAuthorization(Study.Signed, Study.Sign(_run.Compiled).Job, Snapshot: default);
         while (_run.NextStep(_state) is { } step)
         {
             var round = _run.PlanRound(_state, Cohort);
             if (!with.Allows(round))
                 return;
             var id = new RoundId(_run.Job.Name, _rounds.Count + 1, Attempt: 1);
-            var offer = new Offer(id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, Cohort, Cohort);
+            var offer =
+                new RoundOffer(id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, Cohort, Cohort);
             var comparison = new NeighbourRound(new StepExecutor.Train(offer, round, permit, default), with, without);
             if (await comparison.CompareAsync() is not { } update)
                 return;
@@ -129,7 +131,7 @@ internal sealed class NeighbourJob
     // The hub asks for the last round again and again, until the ledger refuses.
     private static async Task RepeatAsync(StepExecutor.Train last, WatchedHospital with, WatchedHospital without)
     {
-        for (var attempt = 2; attempt <= MostRepeats; attempt++)
+        for (var attempt = 2; attempt <= MaxRepeats; attempt++)
         {
             var again = last with { Offer = last.Offer with { Id = last.Offer.Id with { Attempt = attempt } } };
             if (await new NeighbourRound(again, with, without).CompareAsync() is null)
@@ -140,10 +142,10 @@ internal sealed class NeighbourJob
     // All three hospitals send this update. A noisy sum may end the job, and that costs no privacy.
     private bool TryUpdate(RoundId id, RoundTask round, byte[] update)
     {
-        var words = new ModularSum(round.Code.RingBits, round.Code.Bytes);
+        var words = new ModularSum(round.Encoding.RingBits, round.Encoding.Bytes);
         foreach (var _ in Cohort)
             words.Add(update);
-        var sum = round.Code.Decode(words.Words.ToArray(), Cohort.Length)!;
+        var sum = round.Encoding.Decode(words.Words.ToArray(), Cohort.Length)!;
         try
         {
             _state = _run.Update(round, sum);

@@ -26,7 +26,7 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
 
     private StepNoise Noise => Step.Noise!;
 
-    private FixedPointCode Code => task.Round.Code;
+    private FixedPointEncoding Code => task.Round.Encoding;
 
     /// <returns>The update with her; null if both hospitals refuse.</returns>
     public async Task<byte[]?> CompareAsync()
@@ -36,8 +36,8 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
             return null;
 
         var (charged, granted) = (with.Grant.Charged, with.Grant.Terms.Releases);
-        Require(with.MostPartsOfRow <= charged && charged <= granted,
-            $"With '{Step.Name}', one row has spent {with.MostPartsOfRow} parts. {charged} of {granted} are charged.");
+        Require(with.MaxPartsOfRow <= charged && charged <= granted,
+            $"With '{Step.Name}', one row has spent {with.MaxPartsOfRow} parts. {charged} of {granted} are charged.");
 
         var her = await FindHerLengthAsync();
         IsMoved = her > 0;
@@ -53,7 +53,8 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     {
         await changed.AnswerAsync(task with { AsksOnly = true });
         Require(await changed.AnswerAsync(task) is StepExecutor.Trained, $"Her values decide about '{Step.Name}'.");
-        Require($"{with.Work}" == $"{changed.Work}", $"The work for '{Step.Name}' differs: {with.Work}; {changed.Work}");
+        Require(
+            $"{with.Work}" == $"{changed.Work}", $"The work for '{Step.Name}' differs: {with.Work}; {changed.Work}");
     }
 
     private static void Require(bool holds, string breach)
@@ -138,8 +139,9 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
         var ofWeights = Math.Max(0, distance - rounding) * drawn / (training.LearningRate * Noise.Privacy.Clip);
 
         // The loss of a network and the dropped patients have a unit of their own.
-        var ofTotals = first.Mean.Zip(second.Mean, (one, other) => Math.Abs(one - other) * first.TotalWeight).Skip(weights)
-            .Select(difference => Math.Max(0, difference - 1 / Code.Scale) * SideTotals.Headroom / Code.Range);
+        var ofTotals = first.Mean.Zip(second.Mean, (one, other) => Math.Abs(one - other) * first.TotalWeight)
+            .Skip(weights)
+            .Select(difference => Math.Max(0, difference - 1 / Code.Scale) * AuxiliaryTotals.Headroom / Code.Range);
         return ofTotals.Aggregate(ofWeights, double.Hypot);
     }
 }

@@ -175,7 +175,8 @@ internal sealed class NeighbouringTables
 
     private static Column CreateColumn(DeclaredColumn declared, List<Row> rows)
     {
-        double[] values = [.. rows.Select(row => row.Values[declared.Type == ColumnType.File ? "scan" : declared.Name])];
+        double[] values =
+            [.. rows.Select(row => row.Values[declared.Type == ColumnType.File ? "scan" : declared.Name])];
         if (declared.Type is ColumnType.Number or ColumnType.Boolean)
             return new Column(declared.Name, values);
         var codes = Array.ConvertAll(values, level => double.IsNaN(level) ? -1 : (int)level);

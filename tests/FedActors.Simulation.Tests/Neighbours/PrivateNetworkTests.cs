@@ -35,7 +35,8 @@ public sealed class PrivateNetworkTests : IDisposable
         Assert.That(result.Metrics!.Auroc, Is.GreaterThan(0.95));
     }
 
-    // The network learns to mark both pixels or none. That fits one row of each patient, and misses a pixel of the other.
+    // The network learns to mark both pixels or none. That fits one row of each patient, and misses a pixel of the
+    // other.
     [Test]
     public async Task The_Dice_of_a_patient_adds_the_overlaps_and_sizes_of_her_rows()
     {
@@ -52,7 +53,8 @@ public sealed class PrivateNetworkTests : IDisposable
         var (result, _, _) = await run.RunAsync(seed: 1);
 
         Assert.That(result.Patients!.Dropped, Is.EqualTo(150).Within(5));
-        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.Match(@"About 2\d\d patients trained without"));
+        Assert.That(
+            result.Warnings.Select(warning => warning.Text), Has.One.Match(@"About 2\d\d patients trained without"));
     }
 
     [Test]

@@ -32,17 +32,18 @@ internal sealed class WatchedHospital : IHospitalData
     private readonly Dictionary<int, long> _partsOfRows = [];
     private JobPatients? _patients;
 
-    public WatchedHospital(HospitalId id, SiteSecurity security, Snapshot snapshot, int seed)
+    public WatchedHospital(HospitalId id, SecureAggregationOptions security, Snapshot snapshot, int seed)
     {
         var snapshots = new SnapshotFolder(_folder.FullName, _ => { });
         using var draft = new SnapshotStore(snapshots).Write(snapshot);
         draft.Publish();
         _snapshot = draft.Hash;
         var work = Path.Combine(_folder.FullName, "work");
-        var trainers = new HospitalTrainers(new HospitalPrograms([], work, _ => { }), TimeProvider.System);
+        var trainers = new HospitalTrainers(new RunnerOptions([], work, _ => { }), TimeProvider.System);
         _data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), _ => { })
         {
-            OpenNetwork = (job, _, records) => new(new MadeUpNetwork(job.Facts.Network!, drift: 0.3f), job.Facts, records)
+            OpenNetwork = (job, _, records) =>
+                new(new MadeUpNetwork(job.Facts.Network!, drift: 0.3f), job.Facts, records)
             {
                 Draw = MadeUpNetwork.DrawByContent,
             },
@@ -53,7 +54,8 @@ internal sealed class WatchedHospital : IHospitalData
             Lifetime = new(50, 1e-4),
             PerJob = new(100, 1e-5),
         };
-        var privacy = new SitePrivacy(policy, _ledger, null, new SeededSource((ulong)seed), new FakeTimeProvider());
+        var privacy =
+            new HospitalPrivacyOptions(policy, _ledger, null, new SeededSource((ulong)seed), new FakeTimeProvider());
         _site = new HospitalSite(id, this, security, AnalysisCatalog.BuiltIn.Create)
         {
             Privacy = privacy with { PatientId = "patient" },
@@ -78,7 +80,7 @@ internal sealed class WatchedHospital : IHospitalData
     public LedgerGrant Grant => _ledger.Ledger.Grants.Single();
 
     /// <summary>The parts of all sums that could read one row, for the dearest row. It knows nothing of sets.</summary>
-    public long MostPartsOfRow => _partsOfRows.Values.DefaultIfEmpty().Max();
+    public long MaxPartsOfRow => _partsOfRows.Values.DefaultIfEmpty().Max();
 
     /// <summary>The patients in the view of the step that was just answered.</summary>
     public int VisiblePatients => _patients!.Train.Count + _patients.Test.Count;
@@ -114,9 +116,9 @@ internal sealed class WatchedHospital : IHospitalData
     }
 
     public async ValueTask<IJobData> OpenAsync(
-        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop)
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken cancellationToken)
     {
-        var view = Watch(await _data.OpenAsync(hospital, job, _snapshot, stop));
+        var view = Watch(await _data.OpenAsync(hospital, job, _snapshot, cancellationToken));
         return view with { ReadLater = () => new WatchedPatients(this, Watch(view.ReadPatients())) };
     }
 
@@ -142,10 +144,11 @@ internal sealed class WatchedHospital : IHospitalData
 
         public Readiness Check(IQuestion question) => throw new NotSupportedException();
 
-        public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
+        public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
-        public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+        public ValueTask<IPatientVectors> SplitByPatientAsync(
+            IQuestion question, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
     }
 
@@ -164,7 +167,7 @@ internal sealed class WatchedHospital : IHospitalData
 
         public PatientStatus GetStatus(int patient) => _all.GetStatus(patient);
 
-        public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop) =>
-            _all.WriteAsync(patient, vector, stop);
+        public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken) =>
+            _all.WriteAsync(patient, vector, cancellationToken);
     }
 }

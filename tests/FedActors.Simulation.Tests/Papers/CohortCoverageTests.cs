@@ -11,7 +11,7 @@ public sealed class CohortCoverageTests
     private const string Rscript = "/usr/bin/Rscript";
 
     // Three of the further tables have too few patients for noise.
-    private const int FewestFurtherRows = 3000;
+    private const int MinFurtherRows = 3000;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-cohorts-").FullName;
 
@@ -29,7 +29,7 @@ public sealed class CohortCoverageTests
     [TestCase(3, 0.9, 0.9, 1.75)]
     public async Task The_intervals_cover_the_estimates_of_R(double epsilon, double covered, double shown, double width)
     {
-        var coverage = await MeasureAsync(Models["tuned"], epsilon, fewestRows: 0);
+        var coverage = await MeasureAsync(Models["tuned"], epsilon, minRows: 0);
 
         Assert.That(coverage.Covered, Is.AtLeast(covered - Slack));
         Assert.That(coverage.Shown, Is.AtLeast(shown - Slack));
@@ -43,7 +43,7 @@ public sealed class CohortCoverageTests
     [TestCase(3, 0.9)]
     public async Task The_intervals_cover_on_tables_on_which_no_constant_was_chosen(double epsilon, double covered)
     {
-        var coverage = await MeasureAsync(Models["further"], epsilon, FewestFurtherRows);
+        var coverage = await MeasureAsync(Models["further"], epsilon, MinFurtherRows);
 
         Assert.That(coverage.Covered, Is.AtLeast(covered - Slack));
         Assert.That(coverage.ShownIfPromised, Is.AtLeast(0.9 - Slack));
@@ -73,12 +73,12 @@ public sealed class CohortCoverageTests
         Assert.That(significant, Is.AtMost(2));
     }
 
-    private async Task<Coverage> MeasureAsync(Resampling[] models, double epsilon, int fewestRows)
+    private async Task<Coverage> MeasureAsync(Resampling[] models, double epsilon, int minRows)
     {
         var all = new List<DrawnCoefficient>();
         foreach (var model in models)
         {
-            var drawn = await model.FitAsync(_folder, epsilon, Math.Max(model.Rows, fewestRows), DataSets);
+            var drawn = await model.FitAsync(_folder, epsilon, Math.Max(model.Rows, minRows), DataSets);
             TestContext.Out.WriteLine($"{model.Formula}: {new Coverage(drawn)}");
             all.AddRange(drawn);
         }

@@ -46,7 +46,7 @@ public sealed class CoverageTests
 
     private static int DataSets => Resampling.IsFull ? 100 : 4;
 
-    private static double LeastCoverage => Resampling.IsFull ? 0.92 : 0.75;
+    private static double MinCoverage => Resampling.IsFull ? 0.92 : 0.75;
 
     // The last number is the width of the weighted fit of version 2.0, as a multiple of the exact width.
     [TestCase("binomial", $"dependent ~ {Four}", 1.09)]
@@ -61,8 +61,8 @@ public sealed class CoverageTests
         var whole = await MeasureAsync(model, WholeTrial);
         var part = await MeasureAsync(model, 5000);
 
-        Assert.That(whole.Covered, Is.AtLeast(LeastCoverage));
-        Assert.That(part.Covered, Is.AtLeast(LeastCoverage));
+        Assert.That(whole.Covered, Is.AtLeast(MinCoverage));
+        Assert.That(part.Covered, Is.AtLeast(MinCoverage));
         Assert.That(whole.Shown, Is.AtLeast(Resampling.IsFull ? 0.95 : 0.85));
         Assert.That(whole.Width, Is.AtMost(1.5 * width));
     }
@@ -78,7 +78,7 @@ public sealed class CoverageTests
         // 823 women stand for 19,435, so each flaw of a model is large here.
         var coverage = await MeasureAsync(model, WholeTrial);
 
-        Assert.That(coverage.Covered, Is.AtLeast(LeastCoverage));
+        Assert.That(coverage.Covered, Is.AtLeast(MinCoverage));
     }
 
     // Intercepts are left out.

@@ -115,7 +115,8 @@ public sealed class FinishedModelTests : IDisposable
             .. all.Select(row => row.Predicted), .. all.Select(row => row.Observed),
         ];
         Assert.That(found, Is.EqualTo(
-            [0.6553902, 0.6446377, 0.9471526, 0.6651522, 1.1619443, 0.6077594, 0.8958993, 0.4978292, 0.843003]).Within(1e-6));
+            [0.6553902, 0.6446377, 0.9471526, 0.6651522, 1.1619443, 0.6077594, 0.8958993, 0.4978292, 0.843003])
+                .Within(1e-6));
     }
 
     [TestCase("age + strata(sex)", "", 0.6330396)]
@@ -156,7 +157,8 @@ public sealed class FinishedModelTests : IDisposable
     [Test]
     public async Task A_hospital_whose_patients_enter_late_does_not_lower_the_baseline()
     {
-        const string Job = "analysis = regression, family = cox, formula = \"Surv(joined, days, died) ~ age\", times = [100]";
+        const string Job =
+            "analysis = regression, family = cox, formula = \"Surv(joined, days, died) ~ age\", times = [100]";
         const string Query = "SELECT *, if(hospital = 'a', 100, 0) AS joined FROM 'ward.csv' WHERE days > joined";
 
         var all = await Paper.RunAsync(Job, Query);
@@ -285,7 +287,8 @@ public sealed class FinishedModelTests : IDisposable
     {
         string[] files = [Path.Combine(Paper.Folder, "ward.csv")];
         var model = ResultFolder.ReadModel(Path.Combine(_folder.FullName, name));
-        return new NewPatients(model, TableFiles.ChooseSource(files, null), files, readsTarget: true, default).Numbers;
+        return new TablePredictor(model, TableFiles.ChooseSource(files, null), files, readsTarget: true, default)
+            .Numbers;
     }
 
     private Task<JobResult> ValidateAsync() => ValidateWithAsync("");

@@ -34,7 +34,7 @@ public sealed class NewFamilyTests
             Is.EqualTo([2.624539676, 660.9715233, 668.3556000]).Within(1e-5));
         Assert.That(result.Effects!.Value.Single(effect => effect.Name == "logRatio:C").StandardError,
             Is.EqualTo(armC.StandardError).Within(1e-9));
-        Assert.That(Pages.Render(result), Does.Contain("a gamma regression").And.Contain("Ratio of means"));
+        Assert.That(PageRenderer.Render(result), Does.Contain("a gamma regression").And.Contain("Ratio of means"));
     }
 
     [Test]

@@ -45,7 +45,7 @@ public sealed class NoisyPaperTests
 
         Assert.That(result.Effects!.Value[^1], Has.Property("Low").Null.And.Property("High").Null);
         Assert.That(result.Terms.Select(term => term.Estimate), Is.All.Null);
-        Assert.That(Pages.Render(result), Does.Contain("0 to ∞").And.Contain("lacks an end"));
+        Assert.That(PageRenderer.Render(result), Does.Contain("0 to ∞").And.Contain("lacks an end"));
     }
 
     // Each case compares 50 draws of the noise with the exact figures of the same patients.
@@ -280,7 +280,7 @@ public sealed class NoisyPaperTests
         Assert.That(run.Run.MeasureNeed(5, run.Hospitals)!.IsMet, Is.False);
         Assert.That(result.Warnings.Select(warning => warning.Code), Has.Some.AnyOf(Hidden, "FA-4082"));
         Assert.That(result.FindTable("noise"), Is.Null, "Each shown figure has a row there.");
-        Assert.That(Pages.Render(result), Does.Contain(result.Warnings[0].Code));
+        Assert.That(PageRenderer.Render(result), Does.Contain(result.Warnings[0].Code));
     }
 
     [TestCase($"{Logistic}, formula = \"died ~ aspirin + age\"")]
@@ -298,7 +298,7 @@ public sealed class NoisyPaperTests
         Assert.That(run.Run.MeasureNeed(5, run.Hospitals)!.IsMet, Is.True);
         Assert.That(result.Warnings, Is.Empty);
         Assert.That(result.Patients, Has.Property("Hospitals").Null.And.Property("Noise").Positive);
-        Assert.That(Pages.Render(JobResult.Parse(result.ToBytes())), Does.Contain("Whom it trusts")
+        Assert.That(PageRenderer.Render(JobResult.Parse(result.ToBytes())), Does.Contain("Whom it trusts")
             .And.Contain("Noise in its interval").And.Contain("differentially private, with epsilon = 2"));
     }
 
@@ -321,7 +321,7 @@ public sealed class NoisyPaperTests
         const string Query = $"SELECT *, if(aspirin, i, 10000 + i // 20 * 5 + i % 5) AS patient FROM ({Patients})";
         var privacy = $"mode = patient-distributed, epsilon = 100, rows-per-patient = {rows}";
         var run = NoisyRun.Open(Write(TableOne, Query.Replace("SELECT 'h'", "SELECT i, 'h'"), privacy));
-        var heard = new HashSet<OwnFinding>();
+        var heard = new HashSet<LocalFinding>();
         run.Hospitals = [.. run.Hospitals.Select(own => own with { OnFinding = finding => heard.Add(finding) })];
 
         var result = (await run.RunAsync(1)).Result;

@@ -31,7 +31,7 @@ internal static class Paper
                 Catalog = catalog ?? AnalysisCatalog.BuiltIn,
             };
             var simulated = await Simulated.RunAsync(options, default);
-            Assert.That(simulated.Notes, Has.None.Contain(OwnFinding.ContradictedFit.Text));
+            Assert.That(simulated.Notes, Has.None.Contain(LocalFinding.ContradictedFit.Text));
             return simulated;
         }
         finally

@@ -234,11 +234,11 @@ public sealed class PaperRulesTests
     {
         var result = await Paper.RunAsync(keys);
 
-        var files = Figures.List(result).Select(figure => XDocument.Parse(Pages.Render(figure))).ToList();
+        var files = Figures.List(result).Select(figure => XDocument.Parse(PageRenderer.Render(figure))).ToList();
         Assert.That(files.Select(file => $"{file.Root!.Name}"),
             Has.Exactly(figures).EqualTo("{http://www.w3.org/2000/svg}svg"));
         Assert.That(string.Concat(files), Does.Not.Contain("NaN"));
-        Assert.That(Pages.Render(result), Does.Contain("We analysed 600 patients of 4 hospitals."));
+        Assert.That(PageRenderer.Render(result), Does.Contain("We analysed 600 patients of 4 hospitals."));
     }
 
     private static string GiveDrug(int sick, int well) => "SELECT *, row_number() OVER (PARTITION BY hospital, sick) "

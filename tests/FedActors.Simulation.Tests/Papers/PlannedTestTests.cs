@@ -34,14 +34,14 @@ public sealed class PlannedTestTests : IDisposable
             "simulate", study, "--data", Paper.Folder, "--out", In("out"), "--no-comparison");
 
         Assert.That(exitCode, Is.Zero, error);
-        Assert.That(StudyAccess.Derive(plan, planned, leastCount: 5).Level, Is.EqualTo(AccessLevel.Planned));
+        Assert.That(StudyAccess.Derive(plan, planned, minCount: 5).Level, Is.EqualTo(AccessLevel.Planned));
         var (trained, tested) = (Read("fit"), Read("test"));
         Assert.That(trained.Steps.Select(step => step.Hospitals.Length), Is.All.EqualTo(4), "Nobody may drop out.");
         Assert.That((tested.Patients!.Hospitals, tested.Metrics!.Auroc > 0), Is.EqualTo((1, true)));
 
         // A hospital completes the signed job with the result in its own files.
         var signed = planned[1].Run;
-        var start = new JobStart(Inherited: signed.Heir!.Inherit(trained)!);
+        var start = new JobStart(Inherited: signed.WarmStart!.Inherit(trained)!);
         Assert.That(start.Inherited, Is.Not.Null.And.Not.Empty);
         var completed = AnalysisRun.Open(signed.Compiled with { Start = start }, AnalysisCatalog.BuiltIn.Create);
         Assert.That(completed.Limits.Columns, Is.SubsetOf(signed.Limits.Columns));

@@ -29,7 +29,7 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
     {
         var privacy = FormattableString.Invariant($"privacy {{ mode = patient-distributed, epsilon = {epsilon} }}");
         var run = NoisyRun.Open($"job {{ {Keys}\n{privacy} }}", folder);
-        var all = Records.All(run.Hospitals.Select(own => own.Train));
+        var all = PatientRecords.All(run.Hospitals.Select(own => own.Train));
         var hospitals = run.Hospitals.Length;
         var widening = Math.Sqrt((double)Rows / rows);
         var drawn = new List<DrawnCoefficient>();
@@ -47,14 +47,14 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
         return drawn;
     }
 
-    private static ModelPatients Draw(Records all, int count, Func<double> uniform)
+    private static ModelPatients Draw(PatientRecords all, int count, Func<double> uniform)
     {
         int[] rows = [.. Enumerable.Range(0, count).Select(_ => all.Rows[(int)(uniform() * all.Rows.Length)])];
         var columns = all.Table.Columns.Select(column => column.IsText
             ? new Column(column.Name, Array.ConvertAll(rows, column.Code), column.Words)
             : new Column(column.Name, Array.ConvertAll(rows, column.Number)));
         int[] numbers = [.. Enumerable.Range(0, count)];
-        var records = new Records(new Table([.. columns], count), numbers, numbers);
+        var records = new PatientRecords(new Table([.. columns], count), numbers, numbers);
         var none = records.Where(_ => false);
         return new ModelPatients(records, none, new TabularTrainer(records, none));
     }

@@ -12,7 +12,7 @@ public sealed class WrittenFormulaTests
 
     private static readonly string[] Refused =
     [
-        .. OtherSpellings.All.Where(row => !row.IsAccepted).Select(row => row.Written),
+        .. AlternativeSyntax.All.Where(row => !row.IsAccepted).Select(row => row.Written),
         "rcs(age, 4) + (1 | hospital) + (1 | patient)",
     ];
 

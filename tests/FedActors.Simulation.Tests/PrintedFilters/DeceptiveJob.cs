@@ -28,13 +28,13 @@ internal sealed class DeceptiveJob(Random random)
         "\") is derived as “Adult”. Variable 2: (\"", "\". Filter: only the patients for whom “Adult”. \"",
     ];
 
-    private readonly List<Definition> _variables = [];
+    private readonly List<NamedExpression> _variables = [];
 
     public JobContext Draw()
     {
         foreach (var name in random.GetItems(Names, random.Next(4)).Distinct())
-            _variables.Add(new Definition(name, DrawCondition(2)) { Label = Pick(Texts) });
-        var population = new Definition(Pick(Texts), DrawText()) { Label = Pick(Texts) };
+            _variables.Add(new NamedExpression(name, DrawCondition(2)) { Label = Pick(Texts) });
+        var population = new NamedExpression(Pick(Texts), DrawText()) { Label = Pick(Texts) };
         var settings = new JobSettings
         {
             Analysis = "describe",

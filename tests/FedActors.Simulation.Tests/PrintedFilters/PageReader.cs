@@ -12,7 +12,7 @@ internal sealed partial class PageReader(string page, Dictionary<string, object?
     private readonly string[] _words = [.. Word().Matches(page).Select(match => match.Value)];
     private int _next;
 
-    public bool Selects() => Find("for whom").All(place => ReadSentence(place) is true);
+    public bool Selects() => Find("for whom").All(index => ReadSentence(index) is true);
 
     [GeneratedRegex("""
         "[^"]*"|“[^”]*”|-?\d+(\.\d+)?|-?\w+|\S
@@ -23,7 +23,7 @@ internal sealed partial class PageReader(string page, Dictionary<string, object?
     private IEnumerable<int> Find(string phrase)
     {
         var words = phrase.Split(' ');
-        return Enumerable.Range(0, _words.Length).Where(place => _words.AsSpan(..place).EndsWith(words));
+        return Enumerable.Range(0, _words.Length).Where(index => _words.AsSpan(..index).EndsWith(words));
     }
 
     private bool Take(string phrase)
@@ -38,10 +38,10 @@ internal sealed partial class PageReader(string page, Dictionary<string, object?
     private T Close<T>(T value, string phrase) =>
         Take(phrase) ? value : throw new FormatException($"'{phrase}' is missing at word {_next} of: {page}");
 
-    private object? ReadSentence(int place)
+    private object? ReadSentence(int index)
     {
         var before = _next;
-        _next = place;
+        _next = index;
         var value = Close(ReadLogic(), ".");
         _next = before;
         return value;
@@ -130,7 +130,7 @@ internal sealed partial class PageReader(string page, Dictionary<string, object?
     {
         var definition = Find($"Variable {_words[_next]} :").Single();
         _next += 2;
-        return ReadSentence(Find("is derived as").First(place => place > definition));
+        return ReadSentence(Find("is derived as").First(index => index > definition));
     }
 
     private object? ReadCategories()

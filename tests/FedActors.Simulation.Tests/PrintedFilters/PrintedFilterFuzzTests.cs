@@ -47,7 +47,7 @@ public sealed class PrintedFilterFuzzTests
         var table = new Table([.. DeceptiveJob.Columns.Select(column => DrawColumn(column, random))], Rows.Length);
         var page = Print(job, isInStudy: seed % 2 == 0);
 
-        var used = RowFilter.Parse(job.Job).Apply(new Records(table, Rows, Rows)).Rows;
+        var used = RowFilter.Parse(job.Job).Apply(new PatientRecords(table, Rows, Rows)).Rows;
 
         var shown = Rows.Where(row => new PageReader(page, ReadPatient(table, row)).Selects());
         Assert.That(shown, Is.EqualTo(used), $"Seed {seed}: {string.Join("; ", job.Job.Conditions)}\n{page}");
@@ -74,8 +74,8 @@ public sealed class PrintedFilterFuzzTests
             plan = plan with { Variables = [new("unused", "hiv"), .. settings.Variables] };
         if (isInStudy && settings.Population is { } population)
             plan = plan with { Populations = [population] };
-        var access = new AccessWords(plan, [job], StudyPlan.UsualMinimumCount, colluders: 1);
-        var words = new StudyWords(
+        var access = new AccessLevelText(plan, [job], StudyPlan.DefaultMinimumCount, colluders: 1);
+        var words = new StudyDescription(
             plan, [job], new DataDictionary(DeceptiveJob.Columns), AnalysisCatalog.BuiltIn, access);
         return words.DescribePlannedJobs().Facts.Single().Text;
     }

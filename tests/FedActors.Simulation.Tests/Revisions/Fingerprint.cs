@@ -15,7 +15,7 @@ internal sealed partial class Fingerprint
     private const double Tolerance = 1e-5;
 
     // A larger word of an exact sum can hold the last bits of a number.
-    private const long LargestCount = 4096;
+    private const long MaxCount = 4096;
 
     private readonly StringBuilder _words = new();
     private double _numbers;
@@ -24,13 +24,13 @@ internal sealed partial class Fingerprint
     /// <summary>Names a text in 16 digits.</summary>
     public static string Hash(string text) => $"{Digest.Of(Encoding.UTF8.GetBytes(text))}"[..16];
 
-    public void AddRound(RoundTask round, DecodedSum sum, State after)
+    public void AddRound(RoundTask round, DecodedSum sum, AnalysisState after)
     {
-        _words.AppendLine(CultureInfo.InvariantCulture, $"{round.Step.Name} {round.Code.Bytes}");
+        _words.AppendLine(CultureInfo.InvariantCulture, $"{round.Step.Name} {round.Encoding.Bytes}");
         foreach (var mean in sum.Mean)
             AddNumber(mean);
         foreach (var count in sum.Counts.IsDefault ? [] : sum.Counts)
-            AddNumber(count is >= 0 and < LargestCount ? count : -1);
+            AddNumber(count is >= 0 and < MaxCount ? count : -1);
         // The numbers of a state follow from the sums.
         var findings = Encoding.UTF8.GetString(after.Parts.Bytes.AsSpan());
         _words.AppendJoin(' ', Key().Matches(findings).Select(key => key.Value));

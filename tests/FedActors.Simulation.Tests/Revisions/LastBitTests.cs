@@ -56,7 +56,8 @@ public sealed class LastBitTests
         Assert.That(odd!.Lines, Has.Some.EqualTo("A last bit was changed."));
         foreach (var job in study.Jobs.Select(one => one.Job.ShortName))
         {
-            var answers = new SignedFolder(files.PathOf("out", "results", job)).ReadSignatures().Evidence.Answers;
+            var answers = new ResultFolderVerifier(files.PathOf("out", "results", job)).ReadSignatures()
+                .Evidence.Answers;
             Assert.That(answers.Count(answer => answer.Verdict == ResultVerdict.Computed), Is.EqualTo(3), job);
         }
 

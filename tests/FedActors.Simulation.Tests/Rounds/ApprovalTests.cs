@@ -33,8 +33,8 @@ public sealed class ApprovalTests : IDisposable
     private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"),
         new("rome")];
     private static readonly Digest Rows = Digest.Of("rows"u8);
-    private static readonly Definition High = new("high", "x >= 5");
-    private static readonly Definition North = new("north", "hospital == 'berlin'");
+    private static readonly NamedExpression High = new("high", "x >= 5");
+    private static readonly NamedExpression North = new("north", "hospital == 'berlin'");
 
     private static readonly string[] WaysToHospital =
     [
@@ -50,12 +50,12 @@ public sealed class ApprovalTests : IDisposable
         "analysis = validate, target = y, prediction = \"ifelse(hospital == 'rome', 0.9, 0.1)\"",
     ];
 
-    private readonly Dictionary<string, SiteKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
-        .ToDictionary(name => name, _ => SiteKey.Create(SecureRandomSource.Instance, isSimulated: true));
+    private readonly Dictionary<string, SigningKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
+        .ToDictionary(name => name, _ => SigningKey.Create(SecureRandomSource.Instance, isSimulated: true));
 
     private readonly StudyReader _reader = new(AnalysisCatalog.BuiltIn.Create);
     private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
-    private readonly MemoryBook _book = new();
+    private readonly MemoryBook _studyLog = new();
     private SignedStudy _study;
     private ImmutableArray<Person> _people;
     private AccessLevel _maximum = AccessLevel.Trusted;
@@ -78,16 +78,16 @@ public sealed class ApprovalTests : IDisposable
             var roster = new Roster(
                 _keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)])
             { People = _people };
-            var security = new SiteSecurity(_keys["berlin"], roster, SecureRandomSource.Instance);
+            var security = new SecureAggregationOptions(_keys["berlin"], roster, SecureRandomSource.Instance);
             return new HospitalSite(Hospitals[0], Data: null!, security, AnalysisCatalog.BuiltIn.Create)
             {
-                Studies = new(_book, _reader, _clock),
+                Studies = new(_studyLog, _reader, _clock),
                 Updates = PolicyFile.DefaultUpdates with { MaximumAccess = _maximum },
             };
         }
     }
 
-    private StudyJudge Judge => new(_reader, _book.Read(), Site.GatherFacts());
+    private JobAuthorizer Judge => new(_reader, _studyLog.Read(), Site.GatherFacts());
 
     public void Dispose()
     {
@@ -105,7 +105,7 @@ public sealed class ApprovalTests : IDisposable
         Approve();
         Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Approved));
 
-        _book.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "The vote has expired."));
+        _studyLog.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "The vote has expired."));
         Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Withdrawn));
     }
 
@@ -139,7 +139,7 @@ public sealed class ApprovalTests : IDisposable
         ];
 
         Assert.That(forged.Select(study => Relay(new StudyRelayed(study))), Is.All.EqualTo(JobFaults.SignerUnknown));
-        Assert.That(_book.Events, Is.Empty);
+        Assert.That(_studyLog.Events, Is.Empty);
     }
 
     [Test]
@@ -149,7 +149,8 @@ public sealed class ApprovalTests : IDisposable
         var job = Write("planned", Describe);
         var signed = Sign(job);
 
-        Assert.That(Relay(new JobRelayed(signed with { Job = Write("planned", $"{Describe}, seed = 2") })), Is.EqualTo(JobFaults.SignerUnknown));
+        Assert.That(Relay(new JobRelayed(signed with { Job = Write("planned", $"{Describe}, seed = 2") })),
+            Is.EqualTo(JobFaults.SignerUnknown));
         Assert.That(Relay(new JobRelayed(signed.SignedBy(_keys["hub"]))),
             Is.EqualTo(JobFaults.SignerUnknown));
         // The study has planned this job, but nobody has asked to run it.
@@ -200,7 +201,8 @@ public sealed class ApprovalTests : IDisposable
             ("participation.minimum = 4", AccessLevel.Trusted),
         ];
         var random = new Random(seed);
-        var jobs = Enumerable.Range(0, 6).Select(number => (Name: $"job-{number}", Kind: kinds[random.Next(5)])).ToList();
+        var jobs = Enumerable.Range(0, 6).Select(number => (Name: $"job-{number}", Kind: kinds[random.Next(5)]))
+            .ToList();
         var planned = jobs[..random.Next(3)];
         var explores = random.Next(4) == 0;
         Draft(plan => plan with { Jobs = [.. planned.Select(job => Write(job.Name, job.Kind.Keys))] });
@@ -416,7 +418,7 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Ask(repeat).Number, Is.EqualTo(JobFaults.ApprovalPending));
         ApproveJob("further");
         Run(further);
-        Assert.That(_book.Read().FindStudy("trial")!.CountUnplanned(), Is.EqualTo(allowed));
+        Assert.That(_studyLog.Read().FindStudy("trial")!.CountUnplanned(), Is.EqualTo(allowed));
     }
 
     [Test]
@@ -451,7 +453,7 @@ public sealed class ApprovalTests : IDisposable
     public void Of_two_simultaneous_jobs_only_the_earlier_one_gets_the_last_unplanned_job()
     {
         Approve(unplanned: 1);
-        var question = new AnswersWanted(Number: 1, Requests: [Submit("first", Cheap), Submit("second", Cheap)]);
+        var question = new AnswersRequested(Number: 1, Requests: [Submit("first", Cheap), Submit("second", Cheap)]);
 
         var answers = ((Answered)new StudyInbox(Site, _ => { }).Receive(question)!).Answers;
 
@@ -541,7 +543,7 @@ public sealed class ApprovalTests : IDisposable
         Draft(plan => plan with { Jobs = [job] });
         Approve();
 
-        var risks = new AccessWords(_study.Plan, _reader.ReadPlanned(_study).Known, 5, 1).ListRisks();
+        var risks = new AccessLevelText(_study.Plan, _reader.ReadPlanned(_study).Known, 5, 1).ListRisks();
 
         Assert.That(Ask(Submit(job)).Verdict, Is.EqualTo(Verdict.Approved));
         Assert.That(risks.Single(risk => risk.Name == "BY HOSPITAL").Text, Does.Contain("job other"));
@@ -785,7 +787,7 @@ public sealed class ApprovalTests : IDisposable
         Begin(done);
         Begin(begun);
         ApproveJob("begun");
-        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: 7, ["trial.done"]));
+        _studyLog.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: 7, ["trial.done"]));
         Digest[] jobs = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
 
@@ -801,7 +803,7 @@ public sealed class ApprovalTests : IDisposable
         IEnumerable<FaultNumber?> ListNumbers(long reconciledAt)
         {
             var facts = Site.GatherFacts() with { LedgerReconciledAt = reconciledAt };
-            return jobs.Select(job => new StudyJudge(_reader, _book.Read(), facts).Judge(job).Number);
+            return jobs.Select(job => new JobAuthorizer(_reader, _studyLog.Read(), facts).Judge(job).Number);
         }
     }
 
@@ -810,11 +812,11 @@ public sealed class ApprovalTests : IDisposable
     {
         Approve();
         Amend(plan => plan with { Explore = new(["describe"], 5) });
-        _book.Add(new StudyEvent.AmendmentRefused(_clock.GetUtcNow(), "trial", 2, "officer", "No."));
+        _studyLog.Add(new StudyEvent.AmendmentRefused(_clock.GetUtcNow(), "trial", 2, "officer", "No."));
 
-        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
+        _studyLog.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
 
-        Assert.That(_book.Read().FindStudy("trial")!.Plan.Version, Is.EqualTo(1));
+        Assert.That(_studyLog.Read().FindStudy("trial")!.Plan.Version, Is.EqualTo(1));
     }
 
     // Each level of this text once doubled the work of reading it.
@@ -835,9 +837,9 @@ public sealed class ApprovalTests : IDisposable
         Approve();
         var plan = _study.Plan with { Name = "broken", Jobs = [Write("planned", Describe)] };
         var broken = SignedStudy.Sign(default, plan, "rita", _keys["rita"]);
-        _book.Add(new StudyEvent.StudyReceived(_clock.GetUtcNow(), broken, Hospitals[0]));
+        _studyLog.Add(new StudyEvent.StudyReceived(_clock.GetUtcNow(), broken, Hospitals[0]));
 
-        var answered = new StudyInbox(Site, _ => { }).Receive(new AnswersWanted(1, [broken.Hash, _study.Hash]));
+        var answered = new StudyInbox(Site, _ => { }).Receive(new AnswersRequested(1, [broken.Hash, _study.Hash]));
 
         Assert.That(((Answered)answered!).Answers[1].Verdict, Is.EqualTo(Verdict.Approved));
     }
@@ -846,9 +848,9 @@ public sealed class ApprovalTests : IDisposable
     public void A_withdrawal_survives_a_restore()
     {
         Approve();
-        _book.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "No."));
+        _studyLog.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "No."));
 
-        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
+        _studyLog.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
 
         Assert.That(Judge.Judge(_study.Hash).Verdict, Is.EqualTo(Verdict.Withdrawn));
     }
@@ -863,7 +865,7 @@ public sealed class ApprovalTests : IDisposable
             one => Relay(new StudyRelayed(SignedStudy.Sign(default, one, "rita", _keys["rita"]))));
 
         Assert.That(answers.Last(answer => answer is not null), Is.EqualTo(JobFaults.ApprovalPending));
-        Assert.That(_book.Events, Has.Count.EqualTo(17));
+        Assert.That(_studyLog.Events, Has.Count.EqualTo(17));
     }
 
     [Test]
@@ -871,10 +873,11 @@ public sealed class ApprovalTests : IDisposable
         [Values(1, 1_000_000)] int patients, [Values(19, 20, 21)] int nominal)
     {
         Approve(unplanned: 1);
-        _book.Add(_book.Read().FindStudy("trial")!.Approval! with { Patients = patients, NominalPatients = 20 });
+        _studyLog.Add(
+            _studyLog.Read().FindStudy("trial")!.Approval! with { Patients = patients, NominalPatients = 20 });
         var job = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
 
-        var judge = new StudyJudge(_reader, _book.Read(), Site.GatherFacts() with { NominalPatients = nominal });
+        var judge = new JobAuthorizer(_reader, _studyLog.Read(), Site.GatherFacts() with { NominalPatients = nominal });
 
         Assert.That(judge.Judge(job).Verdict, Is.EqualTo(nominal < 20 ? Verdict.Pending : Verdict.Approved));
     }
@@ -895,7 +898,7 @@ public sealed class ApprovalTests : IDisposable
         if (exploring > 0)
             Draft(plan => plan with { Explore = new(["describe", "regression", "train"], exploring) });
         Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
-        _book.Add(new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24)
+        _studyLog.Add(new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24)
         {
             Version = _study.Plan.Version,
             Number = snapshot is null ? 1 : 2,
@@ -939,7 +942,7 @@ public sealed class ApprovalTests : IDisposable
         PaperStudy.Wrap(job, _study, author).SignedBy(_keys[author]);
 
     private void ApproveJob(string job) =>
-        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
+        _studyLog.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
 
     private RequestVerdict Ask(Digest job) => Judge.Judge(job);
 
@@ -949,5 +952,5 @@ public sealed class ApprovalTests : IDisposable
         Begin(job);
     }
 
-    private void Begin(Digest job) => _book.Add(Judge.Begin(_book.Read().FindJob(job)!, plan: job));
+    private void Begin(Digest job) => _studyLog.Add(Judge.Begin(_studyLog.Read().FindJob(job)!, plan: job));
 }

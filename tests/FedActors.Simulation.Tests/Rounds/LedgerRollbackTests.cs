@@ -40,9 +40,10 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
     [Test]
     public void A_restored_ledger_is_not_charged_if_the_hub_knows_a_later_head_under_a_former_key()
     {
-        using var former = SiteKey.Create(SecureRandomSource.Instance);
-        var (before, lost) = (Ledgers[Restored].Ledger.Head, new LedgerHead(9, Digest.Of([9]), new PrivacyBudget(0.1, 0)));
-        using var present = SiteKey.Create(SecureRandomSource.Instance);
+        using var former = SigningKey.Create(SecureRandomSource.Instance);
+        var (before, lost) =
+            (Ledgers[Restored].Ledger.Head, new LedgerHead(9, Digest.Of([9]), new PrivacyBudget(0.1, 0)));
+        using var present = SigningKey.Create(SecureRandomSource.Instance);
         var head = SignedLedgerHead.By(former, Restored, "ward", lost);
         LedgerDecision Witness() => Ledgers[Restored].Witness(head, present.Public, DateTimeOffset.UnixEpoch);
 

@@ -50,21 +50,22 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
 
         for (var round = 1; round <= Rounds; round++)
         {
-            var offer = new Offer(
+            var offer = new RoundOffer(
                 new RoundId(plan.Terms.Name, round, 1), default, default, round, false, Participants, Participants);
             var task = run.PlanRound(run.Start(GlobalModel.None), Participants) with
             {
                 Step = new TrainingStep(
                 job, round, global)
             };
-            var sum = new byte[task.Code.Bytes];
+            var sum = new byte[task.Encoding.Bytes];
             foreach (var trainer in trainers)
             {
-                var trained = trainer.RunAsync(new StepExecutor.Train(offer, task, study.Permit, default)).AsTask()
+                var trained = trainer.RunAsync(new StepExecutor.Train(offer, task, study.Authorization, default))
+                    .AsTask()
                     .Result;
-                MaskStream.Add(sum, ((StepExecutor.Trained)trained).Update, task.Code.RingBits);
+                MaskStream.Add(sum, ((StepExecutor.Trained)trained).Update, task.Encoding.RingBits);
             }
-            global = server.Advance(global, task.Code.Decode(sum, Participants.Length)!);
+            global = server.Advance(global, task.Encoding.Decode(sum, Participants.Length)!);
         }
         return global.Hash;
     }

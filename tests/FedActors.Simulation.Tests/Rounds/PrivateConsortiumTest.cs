@@ -22,10 +22,10 @@ namespace FedActors.Simulation.Tests.Rounds;
 public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon)
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
-    private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Participants);
+    private readonly EphemeralKeys _keys = EphemeralKeys.Of(Participants);
     private readonly Dictionary<HospitalId, MemoryJobStore> _stores = Participants.ToDictionary(
         one => one, _ => new MemoryJobStore());
-    private Permit? _permit;
+    private JobAuthorization? _authorization;
 
     protected static ImmutableArray<HospitalId> Participants { get; } =
         [.. Plans.Sites().Select(site => site.Hospital)];
@@ -63,8 +63,8 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     /// <summary>Restarts the hospitals, and runs a job on a new hub that knows no earlier job.</summary>
     protected List<CommittedSum> Run(SmallJob plan)
     {
-        var study = new PaperStudy(_consortium.Hub);
-        _permit = study.Allow(plan);
+        var study = new PaperStudy(_keys.Hub);
+        _authorization = study.Allow(plan);
         foreach (var hospital in Participants)
         {
             StopHospital(hospital);
@@ -73,7 +73,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
         var blobs = Sys.ActorOf(Props.Create<MemoryBlobs>(new ConcurrentDictionary<Digest, ImmutableArray<byte>>()));
         var hub = new HubServices(Lines, blobs, TimeProvider.System, new HubContext(Lines, study.Hub));
         var coordinator = Sys.ActorOf(Coordinator.Props(hub, $"hub-{plan.Terms.Name}"));
-        var start = PaperStudy.Start(_permit);
+        var start = PaperStudy.Start(_authorization);
         Told.Clear();
         while (Told.LastOrDefault() is not (JobProtocol.JobFinished or JobProtocol.JobFailed))
         {
@@ -87,7 +87,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
 
     /// <summary>The weights that the first hospital has signed for the last job.</summary>
     protected Digest ReadModel() =>
-        Digest.Of(_stores[Participants[0]].Read(_permit!.Job.Job.Terms.FullName, KeptFile.Model)![0]);
+        Digest.Of(_stores[Participants[0]].Read(_authorization!.Job.Job.Terms.FullName, JobFileKind.Model)![0]);
 
     protected void StopHospital(HospitalId hospital) => Agents[hospital].GracefulStop(TimeSpan.FromMinutes(1)).Wait();
 
@@ -108,10 +108,10 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     {
         var policy = SimulatedPrivacy.PolicyOf(hospital, 12) with { Scope = "ward" };
         var data = Sites.Single(site => site.Hospital == hospital).ToData();
-        return new HospitalSite(hospital, data, _consortium.SecurityOf(hospital), Plans.OnlyTraining)
+        return new HospitalSite(hospital, data, _keys.SecurityOf(hospital), Plans.OnlyTraining)
         {
-            Privacy = new SitePrivacy(policy, ledger, null, random, TimeProvider.System),
-            FixedPermit = _permit,
+            Privacy = new HospitalPrivacyOptions(policy, ledger, null, random, TimeProvider.System),
+            FixedAuthorization = _authorization,
             Store = _stores[hospital],
         };
     }

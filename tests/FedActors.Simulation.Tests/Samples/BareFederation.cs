@@ -42,7 +42,7 @@ internal static class BareFederation
     public static double[] FitAlone(PatientTable patients, FederatedData data, TrainingJob job)
     {
         var run = PlanBaselines(data, job).TryRunAsync([data.Hospitals[0] with { Train = patients }], default);
-        return [.. DirectRun.Wait(run).Parameters];
+        return [.. InMemoryRun.Wait(run).Parameters];
     }
 
     /// <summary>The parameters of one hospital's baseline.</summary>

@@ -42,7 +42,8 @@ public class BreastSurvivalTests
             var actual = Regions.Select(region => data.Hospitals.Single(h => h.Hospital.ToString() == region).Test)
                 .Append(data.Test)
                 .Select(patients => Evaluator.Score(
-                    new LinearModel(OutcomeKind.Survival, data.Test.Features).Predict(model, patients)).Of(Metric.CIndex));
+                    new LinearModel(OutcomeKind.Survival, data.Test.Features).Predict(model, patients))
+                        .Of(Metric.CIndex));
             // Canada alone has only two events for 39 weights, so rounding can change the order of two patients.
             // The reference uses Breslow's method for ties, which differs a little if all regions are one stratum.
             var isNear = row[1].StartsWith("Cox alone 5", StringComparison.Ordinal)

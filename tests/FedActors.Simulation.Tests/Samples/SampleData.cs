@@ -107,7 +107,7 @@ public static class SampleData
             {
                 int[] own = [.. rows.Select(row => (int)line.Number(row)).Order()];
                 var order = new SplitMix64((ulong)(1000 * seed + rows.Key)).Permutation(own.Length);
-                return order[..(int)Math.Round(own.Length / 3.0)].Select(place => own[place]);
+                return order[..(int)Math.Round(own.Length / 3.0)].Select(index => own[index]);
             }));
             return Load("stroke", "ist", new TargetPlan { Column = "dead", Kind = OutcomeKind.Binary }, _ => Stroke,
                 query => WithHeldOut(hasOthers
@@ -141,7 +141,7 @@ public static class SampleData
     }
 
     /// <summary>All rows of a sample's query.</summary>
-    public static Table Table(string sample) => PatientQuery.Read(SourceOf(sample, "", ""), PatientRoles.IsName);
+    public static Table Table(string sample) => PatientSqlQuery.Read(SourceOf(sample, "", ""), PatientRoles.IsName);
 
     /// <summary>Scales each measurement so that its minimum is -1 and its maximum is 1.</summary>
     public static IEnumerable<PlainInput> ByRange(Table table) => table.Columns
@@ -154,7 +154,7 @@ public static class SampleData
         });
 
     private static Table Read(string query, string folder) =>
-        PatientQuery.Read(new PatientSource(query, "a test") { Folders = [folder], MayQuote = true },
+        PatientSqlQuery.Read(new PatientSource(query, "a test") { Folders = [folder], MayQuote = true },
             PatientRoles.IsName);
 
     private static FederatedData Load(
@@ -167,7 +167,7 @@ public static class SampleData
             Query = change?.Invoke(source.Query) ?? source.Query,
             Folders = folder is null ? source.Folders : source.Folders.Insert(0, folder),
         };
-        var table = PatientQuery.Read(source, PatientRoles.IsName);
+        var table = PatientSqlQuery.Read(source, PatientRoles.IsName);
         var cohort = Cohort.Of(table, null, new KeyedHoldout([]), source.Where);
         if (table.Find("line") is { } line)
             cohort = cohort with
@@ -178,7 +178,8 @@ public static class SampleData
         return FederatedData.Of(cohort, PlainForm.Create([.. inputs(table)], target), source.Where);
 
         // Restores the file's order, because some reference numbers depend on it.
-        Records Sorted(Records records) => records with { Rows = [.. records.Rows.OrderBy(line!.Number)] };
+        PatientRecords Sorted(PatientRecords records) =>
+            records with { Rows = [.. records.Rows.OrderBy(line!.Number)] };
     }
 
     private static PatientSource SourceOf(string sample, string data, string queryFile)

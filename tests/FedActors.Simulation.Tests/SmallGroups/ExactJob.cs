@@ -98,7 +98,7 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
     /// <exception cref="FaultException">A sum has ended the job.</exception>
     /// <param name="watch">Gets each round, its sum, and the state after it.</param>
     public async Task<byte[]> RunAsync(
-        PlantedTable table, int minimum, Action<RoundTask, DecodedSum, State>? watch = null)
+        PlantedTable table, int minimum, Action<RoundTask, DecodedSum, AnalysisState>? watch = null)
     {
         var file = JobFile.Of($"job {{ name = attacked, dataset = ward, minimum-count = {minimum}, {this}\n"
             + $"{PlantedTable.Dictionary} }}", "job.conf", []);
@@ -143,17 +143,17 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
     private static async Task<DecodedSum> AddAsync(
         RoundTask round, Dictionary<HospitalId, IJobData> hospitals, NoiseSource? noise)
     {
-        var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
-        var vector = new byte[round.Code.Bytes];
+        var sum = new ModularSum(round.Encoding.RingBits, round.Encoding.Bytes);
+        var vector = new byte[round.Encoding.Bytes];
         foreach (var (name, patients) in hospitals)
         {
             var readiness = await round.Step.PrepareAsync(patients);
-            var input = new StepInput(name, patients, round.Code, readiness.Patients) { Noise = noise };
+            var input = new StepInput(name, patients, round.Encoding, readiness.Patients) { Noise = noise };
             if ((await round.Step.AnswerAsync(input, vector, default)).Cause is { } cause)
                 throw new InvalidOperationException($"A hospital cannot answer: {cause}");
             sum.Add(vector);
         }
-        return round.Code.Decode(sum.Words.ToArray(), hospitals.Count)!;
+        return round.Encoding.Decode(sum.Words.ToArray(), hospitals.Count)!;
     }
 
     [GeneratedRegex("[A-Za-z]+")]

@@ -21,19 +21,20 @@ internal class Partner
     /// <summary>Derivatives from which Newton's method takes this step.</summary>
     protected static Derivatives Forge(double[] step, double rows, double loss, double curvature = Loud)
     {
-        var hessian = new double[PackedUpper.Length(step.Length)];
+        var hessian = new double[PackedSymmetricMatrix.Length(step.Length)];
         for (var i = 0; i < step.Length; i++)
-            hessian[PackedUpper.RowStart(step.Length, i)] = curvature;
+            hessian[PackedSymmetricMatrix.RowStart(step.Length, i)] = curvature;
         return new Derivatives(rows, loss, Array.ConvertAll(step, move => -curvature * move), hessian);
     }
 
     protected static long[] Write(double[] numbers)
     {
-        var words = new double[WideNumbers.Measure(numbers.Length)];
-        WideNumbers.Write(numbers, words);
+        var words = new double[MultiWordEncoding.Measure(numbers.Length)];
+        MultiWordEncoding.Write(numbers, words);
         return Array.ConvertAll(words, word => (long)word);
     }
 
     /// <summary>Null if the totals have the flag "too large".</summary>
-    protected static double[]? Read(long[] totals) => WideNumbers.Read(Array.ConvertAll(totals, word => (double)word));
+    protected static double[]? Read(long[] totals) =>
+        MultiWordEncoding.Read(Array.ConvertAll(totals, word => (double)word));
 }

@@ -39,7 +39,7 @@ internal sealed class SteeredJob
             while (Run.NextStep(state) is SumStep step)
             {
                 var round = Run.PlanRound(state, _roster);
-                var sum = await AddAsync(partner.Ask(step, Run), round.Code, random);
+                var sum = await AddAsync(partner.Ask(step, Run), round.Encoding, random);
                 state = Run.Update(round, sum with { Counts = [.. partner.Change(step, [.. sum.Counts])] });
             }
             return Run.Finish(state, rounds: [], members: []);
@@ -59,20 +59,20 @@ internal sealed class SteeredJob
            select string.Join(',', columns.Select(name => hospital.Train.Table.Find(name)!.Number(row))),
     ];
 
-    private async Task<DecodedSum> AddAsync(SumStep step, FixedPointCode code, SeededSource random)
+    private async Task<DecodedSum> AddAsync(SumStep step, FixedPointEncoding encoding, SeededSource random)
     {
-        var sum = new ModularSum(code.RingBits, code.Bytes);
-        var vector = new byte[code.Bytes];
+        var sum = new ModularSum(encoding.RingBits, encoding.Bytes);
+        var vector = new byte[encoding.Bytes];
         foreach (var (number, patients) in _opened.Hospitals.Index())
         {
             Assert.That((await step.PrepareAsync(patients)).Fault, Is.Null);
-            var input = new StepInput(_roster[number], patients, code, Patients: 0) { Random = random };
+            var input = new StepInput(_roster[number], patients, encoding, Patients: 0) { Random = random };
             var outcome = await step.AnswerAsync(input, vector, default);
             Assert.That(outcome.Cause, Is.Null);
             if (outcome.IsSteered)
                 Trips.Add((step.Name, number));
             sum.Add(vector);
         }
-        return code.Decode(sum.Words.ToArray(), _roster.Length)!;
+        return encoding.Decode(sum.Words.ToArray(), _roster.Length)!;
     }
 }

@@ -22,11 +22,11 @@ internal sealed class SumForger(Func<SumStep, long[]?> forge) : Partner
         var hasEnded = false;
         return new SumForger(step =>
         {
-            if (hasEnded || step.Question is not FitQuestion { Step: NewtonStep or ErrorsStep } question)
+            if (hasEnded || step.Question is not FitQuestion { Step: NewtonStep or CovarianceStep } question)
                 return null;
             var numbers = new double[question.Step.Length];
             Lead(question.Input.Method.Parameters, sums++).CopyTo(numbers, RowCounts.Length);
-            hasEnded = question.Step is ErrorsStep;
+            hasEnded = question.Step is CovarianceStep;
             return Write(numbers);
         });
     }
@@ -37,7 +37,7 @@ internal sealed class SumForger(Func<SumStep, long[]?> forge) : Partner
         var sums = 0;
         return new SumForger(step =>
         {
-            if (step.Question.Length != WideNumbers.Measure(imputations * Derivatives.Measure(parameters)))
+            if (step.Question.Length != MultiWordEncoding.Measure(imputations * Derivatives.Measure(parameters)))
                 return null;
             return Write(Repeat(Lead(parameters, sums++), imputations));
         });

@@ -249,9 +249,9 @@ public sealed class TripwireTests
         """;
 
     // Uniform between 0 and 1.
-    private static string Draw(int lot) => $"((hash(range * 31 + {lot}) % 1000000 + 0.5) / 1e6)";
+    private static string Draw(int patientHash) => $"((hash(range * 31 + {patientHash}) % 1000000 + 0.5) / 1e6)";
 
     // A whole number within three deviations of its mean. It takes three lots.
-    private static string Bell(int lot, int mean, int deviation) =>
-        $"round({mean} + {2 * deviation} * ({Draw(lot)} + {Draw(lot + 1)} + {Draw(lot + 2)} - 1.5))::int";
+    private static string Bell(int patientHash, int mean, int deviation) =>
+        $"round({mean} + {2 * deviation} * ({Draw(patientHash)} + {Draw(patientHash + 1)} + {Draw(patientHash + 2)} - 1.5))::int";
 }

@@ -20,7 +20,7 @@ public sealed class WithheldAnswerTests
             """);
         var step = new SumStep("fit", job.Run.Job, TableQuestion.AskForReals(Numbers, _ => cause switch
         {
-            "steered" => throw new SteeredFitException(),
+            "steered" => throw new ManipulatedFitException(),
             "failed" => throw new ArgumentException("A value is not finite."),
             _ => [1e40, .. new double[Numbers - 1]],
         }));

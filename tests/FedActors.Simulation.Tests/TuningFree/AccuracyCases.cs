@@ -79,7 +79,8 @@ internal sealed class AccuracyCases : IDisposable
         var options = NoisyRun.CreateOptions(file, data: null);
         var opened = OpenedJob.Open(options.OpenFile(), options, default).FitMasks();
         await using var network = opened.OpenRunner(TestContext.Out.WriteLine)!;
-        await work(new NoisyFederation(SimulatedJob.Prepare(await opened.ReadFilesAsync(network.Runner, default), options)));
+        await work(
+            new NoisyFederation(SimulatedJob.Prepare(await opened.ReadFilesAsync(network.Runner, default), options)));
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);

@@ -6,7 +6,8 @@ using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.TuningFree;
 
-/// <summary>Draws the plots of docs/accuracy.md anew, and prints their figures. Each is the mean of five runs.</summary>
+/// <summary>Draws the plots of docs/accuracy.md anew, and prints their figures. Each is the mean of five
+/// runs.</summary>
 [Explicit("It writes into the documentation.")]
 [Category("Measurement")]
 [Category(Needs.SharedData)]
@@ -55,7 +56,9 @@ public sealed class AccuracyPlots
             new(alone, "alone", "alone"),
             new(withNoise, "federated", "private"),
         ];
-        var chart = new Chart(name, "", x, y, lines) { Dots = [.. withNoise.Select(point => new Dot(point.X, point.Y))] };
-        await File.WriteAllTextAsync(Path.Combine(Checkout.Root, "docs", "pictures", $"{name}.svg"), Pages.Render(chart));
+        var chart =
+            new Chart(name, "", x, y, lines) { Dots = [.. withNoise.Select(point => new Dot(point.X, point.Y))] };
+        await File.WriteAllTextAsync(
+            Path.Combine(Checkout.Root, "docs", "pictures", $"{name}.svg"), PageRenderer.Render(chart));
     }
 }

@@ -25,25 +25,25 @@ public sealed class DpAutoAccuracyTests
     [TestCase(3, 0.945)]
     [TestCase(8, 0.955)]
     [Category("Slow")]
-    public async Task The_biopsies_reach_their_accuracy(double epsilon, double least)
+    public async Task The_biopsies_reach_their_accuracy(double epsilon, double min)
     {
         var runs = await TrainAsync(Open("breast-tumour", null, epsilon));
 
-        Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(least));
+        Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(min));
     }
 
     [TestCase(1, 0.755)]
     [TestCase(3, 0.76)]
     [TestCase(8, 0.765)]
     [Category(Needs.SharedData)]
-    public async Task The_strokes_reach_their_AUROC_and_keep_their_mean_risk(double epsilon, double least)
+    public async Task The_strokes_reach_their_AUROC_and_keep_their_mean_risk(double epsilon, double min)
     {
         var federation = Open("stroke", SharedFolder.Path("data/ist"), epsilon, "inputs=[\"*\"]",
             "privacy.minimum-survivor-share=0.9", "training.algorithm=dp-auto", "training.rounds=20");
 
         var runs = await TrainAsync(federation);
 
-        Assert.That(Tell(runs, run => run.Metrics.Auroc!.Value), Is.AtLeast(least));
+        Assert.That(Tell(runs, run => run.Metrics.Auroc!.Value), Is.AtLeast(min));
         var pooled = federation.PredictPooled().Answers.ToArray().Average();
         Assert.That(Tell(runs, run => run.Tested.Answers.ToArray().Average() / pooled), Is.InRange(0.9, 1.1));
     }
@@ -56,14 +56,14 @@ public sealed class DpAutoAccuracyTests
     [TestCase("xray", 8, 0.98)]
     [Explicit("The encoder needs ten minutes.")]
     [Category("Measurement")]
-    public async Task The_images_reach_their_AUROC(string images, double epsilon, double least)
+    public async Task The_images_reach_their_AUROC(string images, double epsilon, double min)
     {
         var data = Path.Combine(Environment.GetEnvironmentVariable("FEDACTORS_FEATURES")!, images);
         var federation = images == "skin"
             ? Open("skin-lesions", data, epsilon)
             : Open("chest-x-ray", data, epsilon, $"data.query-file=\"{WriteQuery()}\"");
 
-        Assert.That(Tell(await TrainAsync(federation), run => run.Metrics.Auroc!.Value), Is.AtLeast(least));
+        Assert.That(Tell(await TrainAsync(federation), run => run.Metrics.Auroc!.Value), Is.AtLeast(min));
     }
 
     [Test]
@@ -86,23 +86,23 @@ public sealed class DpAutoAccuracyTests
     [TestCase(8, 0.89)]
     [Category("ManyRuns")]
     [Category(Needs.SharedData)]
-    public async Task The_leukaemia_model_reaches_its_macro_AUROC(double epsilon, double least)
+    public async Task The_leukaemia_model_reaches_its_macro_AUROC(double epsilon, double min)
     {
         var federation = new NoisyFederation(Locate("leukaemia"), SharedFolder.Path("data/leukaemia"),
             "privacy.mode=patient-distributed", $"privacy.epsilon={epsilon}", "evaluation.always-hold-out=on");
 
-        Assert.That(Tell(await TrainAsync(federation), run => run.Metrics.MacroAuroc!.Value), Is.AtLeast(least));
+        Assert.That(Tell(await TrainAsync(federation), run => run.Metrics.MacroAuroc!.Value), Is.AtLeast(min));
     }
 
     [TestCase(3, 0.84)]
     [TestCase(8, 0.87)]
     [Category("ManyRuns")]
     [Category(Needs.SharedData)]
-    public async Task The_blood_cells_reach_their_accuracy(double epsilon, double least)
+    public async Task The_blood_cells_reach_their_accuracy(double epsilon, double min)
     {
         var runs = await TrainAsync(OpenBloodCells(epsilon), runs: 5);
 
-        Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(least));
+        Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(min));
     }
 
     [Test]
@@ -147,7 +147,8 @@ public sealed class DpAutoAccuracyTests
         using var cases = new AccuracyCases();
 
         await cases.WithXRaysAsync(epsilon: 2, async federation =>
-            Assert.That(Tell(await TrainAsync(federation, runs: 5), run => run.Metrics.Auroc!.Value), Is.AtLeast(0.88)));
+            Assert.That(
+                Tell(await TrainAsync(federation, runs: 5), run => run.Metrics.Auroc!.Value), Is.AtLeast(0.88)));
     }
 
     // The sample's README quotes these figures.

@@ -58,7 +58,8 @@ public sealed class DpAutoTests
             var weight = 70 + 4 * score + 3 * random.NextNormal();
             var luck = random.NextUniform();
             return FormattableString.Invariant($"h{patient % 5},{patient % 3 == 0},{age},{crp},{"FM"[patient % 2]},")
-                + FormattableString.Invariant($"{died},{luck < 0.5},{ward},{weight},{10 * luck},{"abc"[(int)(3 * luck)]}");
+                + FormattableString.Invariant(
+                    $"{died},{luck < 0.5},{ward},{weight},{10 * luck},{"abc"[(int)(3 * luck)]}");
         }
     }
 
@@ -208,10 +209,10 @@ public sealed class DpAutoTests
             .Average(row => rows.GetAnswer(row, 0) - (rows.IsPositive(row, 0) ? 1 : 0)));
     }
 
-    [TestCase(3, Sufficiency.Enough)]
-    [TestCase(0.04, Sufficiency.Scarce)]
-    [TestCase(0.001, Sufficiency.TooFew)]
-    public void The_plan_says_whether_the_patients_suffice(double epsilon, Sufficiency verdict)
+    [TestCase(3, SampleSizeVerdict.Enough)]
+    [TestCase(0.04, SampleSizeVerdict.Scarce)]
+    [TestCase(0.001, SampleSizeVerdict.TooFew)]
+    public void The_plan_says_whether_the_patients_suffice(double epsilon, SampleSizeVerdict verdict)
     {
         var run = Open("logistic-regression", "died", 1, $"privacy.epsilon={epsilon}", "privacy.delta=1e-4").Run;
 
@@ -227,7 +228,8 @@ public sealed class DpAutoTests
         var trained = await federation.TrainAsync(seed: 9);
 
         Assert.That(trained.Result.Metrics is not null, Is.EqualTo(isTested));
-        Assert.That(trained.Result.Warnings.Any(warning => warning.Text.Contains("very few for")), Is.EqualTo(!isTested));
+        Assert.That(
+            trained.Result.Warnings.Any(warning => warning.Text.Contains("very few for")), Is.EqualTo(!isTested));
     }
 
     [TestCase("logistic-regression")]
@@ -256,11 +258,12 @@ public sealed class DpAutoTests
     public async Task Any_number_of_steps_and_any_epsilon_fit_the_budget(
         [Values(1, 7, 33)] int rounds, [Values(0.02, 8)] double epsilon)
     {
-        var federation = Open("linear-regression", "weight", 1, $"training.rounds={rounds}", $"privacy.epsilon={epsilon}");
+        var federation =
+            Open("linear-regression", "weight", 1, $"training.rounds={rounds}", $"privacy.epsilon={epsilon}");
 
         var trained = await federation.TrainAsync((ulong)rounds);
 
-        var expected = epsilon < 1 ? Math.Min(rounds, DpAuto.FewestSteps) : rounds;
+        var expected = epsilon < 1 ? Math.Min(rounds, DpAuto.MinSteps) : rounds;
         Assert.That(trained.Rounds.Count(round => round.Iteration > 0), Is.EqualTo(expected));
         Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
     }

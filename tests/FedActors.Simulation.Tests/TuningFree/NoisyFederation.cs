@@ -33,7 +33,7 @@ internal sealed class NoisyFederation : NoisyRun
     public Predictions PredictPooled()
     {
         var baselines = new BaselineRuns(_job.Data, _job.Training!.Model);
-        return DirectRun.Wait(baselines.TryRunAsync([baselines.Pool()], default)).Rows!;
+        return InMemoryRun.Wait(baselines.TryRunAsync([baselines.Pool()], default)).Rows!;
     }
 
     public async Task<Outcome> TrainAsync(ulong seed)
@@ -44,7 +44,7 @@ internal sealed class NoisyFederation : NoisyRun
         return new Outcome(finished.Result, tested, finished.Rounds, await PredictAsync(finished.Trained));
 
         async Task<Predictions> PredictAsync(GlobalModel weights) =>
-            (await Trial.RunAsync(training, weights.As(_job.Plan.Model.Layout), folder: "", default)).All;
+            (await TestPredictions.RunAsync(training, weights.As(_job.Plan.Model.Layout), folder: "", default)).All;
     }
 
     /// <summary>Runs with the seeds from 1 on.</summary>

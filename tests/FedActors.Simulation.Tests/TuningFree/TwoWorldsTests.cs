@@ -140,7 +140,8 @@ public sealed class TwoWorldsTests
         {
             var x = 10 * random.NextNormal();
             var isIll = x + 10 * random.NextNormal() > 0;
-            return FormattableString.Invariant($"h{patient % 3},{patient % 4 == 0},{x},{10 * random.NextNormal()},{isIll}");
+            return FormattableString.Invariant(
+                $"h{patient % 3},{patient % 4 == 0},{x},{10 * random.NextNormal()},{isIll}");
         }
     }
 }

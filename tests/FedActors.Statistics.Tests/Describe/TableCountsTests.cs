@@ -19,7 +19,8 @@ public class TableCountsTests
     {
         double[] values = [.. Enumerable.Range(1, 4000).Select(i => Math.Exp(2 * Normal.InvCDF(0, 1, i / 4001.0)))];
         var column = Describe(values).Columns.Single();
-        Assert.That(column.Quantiles.Zip((double[])[.05, .25, .5, .75, .95]), Has.All.Matches<(double Value, double Share)>(one =>
+        Assert.That(column.Quantiles.Zip((double[])[.05, .25, .5, .75, .95]),
+            Has.All.Matches<(double Value, double Share)>(one =>
             Math.Abs(Math.Log(one.Value) - 2 * Normal.InvCDF(0, 1, one.Share)) < 0.05));
     }
 
@@ -41,17 +42,20 @@ public class TableCountsTests
     public void A_target_with_several_words_gives_a_cross_table()
     {
         string[] arms = [.. Enumerable.Range(0, 92).Select(i => i >= 90 ? "other" : $"{"CAB"[i % 3]}")];
-        var described = Describe(new TargetPlan { Column = "arm", Classes = ["A", "B", "C", "other"] }, MadeUpColumns.RecordsOf(92,
+        var described =
+            Describe(new TargetPlan { Column = "arm", Classes = ["A", "B", "C", "other"] }, MadeUpColumns.RecordsOf(92,
             MadeUpColumns.Words("x", arms.Select((arm, i) => arm == "A" || i % 2 == 0 ? "f" : "m")),
             MadeUpColumns.Words("arm", arms)));
-        Assert.That(described.Groups, Is.EqualTo((TargetGroup[])[new("A", 30), new("B", 30), new("C", 30), new("other", 2)]));
+        Assert.That(
+            described.Groups, Is.EqualTo((TargetGroup[])[new("A", 30), new("B", 30), new("C", 30), new("other", 2)]));
         Assert.That(described.Columns.Single().Words.Select(word => word.ByTarget),
             Is.EqualTo((long[][])[[30, 15, 15, 1], [0, 15, 15, 1]]));
     }
 
     [Test]
     public void Each_count_is_of_patients_also_if_they_have_several_records() =>
-        Gen.Select(Gen.Int[0, 60], Gen.Int[0, 2].Select(k => k == 0 ? null : $"word {k}"), Gen.Bool).Array[150, 300].Sample(visits =>
+        Gen.Select(Gen.Int[0, 60], Gen.Int[0, 2].Select(k => k == 0 ? null : $"word {k}"), Gen.Bool)
+            .Array[150, 300].Sample(visits =>
         {
             visits = [.. visits.OrderBy(visit => visit.Item1)];
             var described = Describe(Ill, Visits([.. visits.Select(visit => visit.Item1)],
@@ -94,17 +98,17 @@ public class TableCountsTests
     }
 
     /// <param name="patients">The patient of each row, ascending.</param>
-    private static Records Visits(int[] patients, params Column[] columns)
+    private static PatientRecords Visits(int[] patients, params Column[] columns)
     {
         var records = MadeUpColumns.RecordsOf(patients.Length, columns);
-        return Records.Of(records.Table, records.Rows, patients);
+        return PatientRecords.Of(records.Table, records.Rows, patients);
     }
 
     private static PatientStatistics Describe(double[] values, Func<int, double>? ill = null) =>
         Describe(Ill, MadeUpColumns.RecordsOf(values.Length, new Column("x", values),
             new Column("ill", [.. Enumerable.Range(0, values.Length).Select(ill ?? (i => i % 2))])));
 
-    private static PatientStatistics Describe(TargetPlan target, Records records)
+    private static PatientStatistics Describe(TargetPlan target, PatientRecords records)
     {
         var words = records.Table.Find("x")!.Words;
         var input = new DeclaredColumn("x", words.IsEmpty ? ColumnType.Number : ColumnType.Category) { Values = words };

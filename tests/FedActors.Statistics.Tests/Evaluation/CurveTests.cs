@@ -36,6 +36,7 @@ public sealed class CurveTests
     public void A_threshold_has_few_digits_and_a_specificity_can_be_met_exactly(double lower, double threshold)
     {
         double[] scores = [.. Enumerable.Repeat(lower, 93), .. Enumerable.Repeat(0.367537, 8)];
-        Assert.That(RocCurve.Of(scores, [.. new double[100], 1]).At(0.93), Is.EqualTo(new RocPoint(threshold, 1, 0.93)));
+        Assert.That(
+            RocCurve.Of(scores, [.. new double[100], 1]).At(0.93), Is.EqualTo(new RocPoint(threshold, 1, 0.93)));
     }
 }

@@ -8,7 +8,8 @@ namespace FedActors.Statistics.Tests.Evaluation;
 public sealed class IntervalTests
 {
     private static readonly int[] ByPatient =
-        [.. ReferencePatients.Column("patient").Select((patient, row) => (patient, row)).Order().Select(one => one.row)];
+        [.. ReferencePatients.Column("patient").Select((patient, row) => (patient, row)).Order()
+            .Select(one => one.row)];
 
     [Test]
     public void The_error_of_an_AUROC_is_the_one_that_R_computes([Values] bool bySeveralRows)
@@ -64,7 +65,8 @@ public sealed class IntervalTests
     {
         double[] scores = [1, 2, 3, 4, 5, 6, 7, 8], labels = [0, 0, 1, 0, 0, 1, 0, 1];
         int[] patients = [.. Enumerable.Range(0, 40).Select(row => row / 5)];
-        var repeated = Auroc([.. patients.Select(one => scores[one])], [.. patients.Select(one => labels[one])], patients);
+        var repeated =
+            Auroc([.. patients.Select(one => scores[one])], [.. patients.Select(one => labels[one])], patients);
         Assert.That(repeated.Interval.Low, Is.EqualTo(Auroc(scores, labels, []).Interval.Low).Within(1e-12));
     }
 

@@ -17,9 +17,10 @@ public sealed class MetricSumsTests
         var hours = new Metric("hours", -24, 24, IsHigherBetter: true);
         var sums = MetricSums.AddValues(hours, [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0]);
 
-        var own = sums.Estimate(fewest: 1)!;
+        var own = sums.Estimate(min: 1)!;
 
-        Assert.That(new[] { own.Mean, own.Low, own.High }, Is.EqualTo(new[] { 0.75, -0.5297804, 2.0297804 }).Within(1e-7));
+        Assert.That(
+            new[] { own.Mean, own.Low, own.High }, Is.EqualTo(new[] { 0.75, -0.5297804, 2.0297804 }).Within(1e-7));
     }
 
     [Test]
@@ -44,11 +45,12 @@ public sealed class MetricSumsTests
         var sums = MetricSums.AddValues(Dice, [0.5, double.NaN, 0.7]);
 
         Assert.That((sums.Tested, sums.Patients, sums.Estimate(2)!.Mean), Is.EqualTo((3L, 2L, 0.6)));
-        Assert.That(sums.Estimate(fewest: 3), Is.Null);
+        Assert.That(sums.Estimate(min: 3), Is.Null);
     }
 
     [Test]
-    public void A_value_outside_the_range_is_refused_and_not_cut([Values(-0.01, 88, double.PositiveInfinity)] double value) =>
+    public void A_value_outside_the_range_is_refused_and_not_cut(
+        [Values(-0.01, 88, double.PositiveInfinity)] double value) =>
         Assert.That(() => MetricSums.AddValues(Dice, [value]), Throws.TypeOf<FormatException>());
 
     [Test]
@@ -75,8 +77,10 @@ public sealed class MetricSumsTests
         var text = JsonSerializer.Serialize(metrics, MetricsJson.Compact);
 
         var file = JsonNode.Parse(text)!;
-        Assert.That(((double)file["dice"]!, (double)file["accuracy"]!, (double)file["auroc"]!), Is.EqualTo((0.5, 0.777, 0.8)));
-        Assert.That((file["diceInterval"]!.ToJsonString(), file["accuracyInterval"]), Is.EqualTo(("[0.4,0.6]", (JsonNode?)null)));
+        Assert.That(
+            ((double)file["dice"]!, (double)file["accuracy"]!, (double)file["auroc"]!), Is.EqualTo((0.5, 0.777, 0.8)));
+        Assert.That((file["diceInterval"]!.ToJsonString(), file["accuracyInterval"]),
+            Is.EqualTo(("[0.4,0.6]", (JsonNode?)null)));
         var again = JsonSerializer.Deserialize<EvaluatedMetrics>(text, MetricsJson.Compact);
         Assert.That(JsonSerializer.Serialize(again, MetricsJson.Compact), Is.EqualTo(text));
     }
@@ -86,7 +90,8 @@ public sealed class MetricSumsTests
     {
         var keys =
             MetricsJson.Compact.GetTypeInfo(typeof(EvaluatedMetrics)).Properties.Select(property => property.Name);
-        var written = keys.Except(["outcome", "main", "positives"]).Except(Metric.BuiltIn.Select(metric => metric.Name));
+        var written = keys.Except(["outcome", "main", "positives"])
+            .Except(Metric.BuiltIn.Select(metric => metric.Name));
 
         Assert.That(written.Where(key => (Dice with { Name = key }).CheckDeclaration() is null), Is.Empty);
     }

@@ -72,7 +72,7 @@ public class ModelEvaluationTests
         var dice = new Metric("dice", 0, 1, true);
         var rows = new Predictions(default, Outcomes.None(0)) { Own = [MetricSums.AddValues(dice, [0.5, 0.75, 1])] };
 
-        var test = OwnEvaluation.Measure("weights", rows, isHeldOut: true);
+        var test = LocalEvaluation.Measure("weights", rows, isHeldOut: true);
 
         Assert.That(test.Patients, Is.EqualTo(3));
         Assert.That(test.Figures.Single().Value, Is.EqualTo(0.75));

@@ -20,16 +20,16 @@ public sealed class ImputationTests
     [Test]
     public void A_restarted_hospital_imputes_the_same_values()
     {
-        var running = Open(lot: 1);
+        var running = Open(patientHash: 1);
         for (var steps = 0; steps < Draws.Length; steps++)
             running.Complete(Draws[..steps], imputation: 0);
 
-        Assert.That(ReadValues(Open(lot: 1)), Is.EqualTo(ReadValues(running)).And.None.NaN);
+        Assert.That(ReadValues(Open(patientHash: 1)), Is.EqualTo(ReadValues(running)).And.None.NaN);
     }
 
     [Test]
     public void The_public_draws_do_not_tell_the_values_without_the_hospitals_secret() =>
-        Assert.That(ReadValues(Open(lot: 2)), Is.Not.EqualTo(ReadValues(Open(lot: 1))));
+        Assert.That(ReadValues(Open(patientHash: 2)), Is.Not.EqualTo(ReadValues(Open(patientHash: 1))));
 
     private static double[] ReadValues(CompletedRecords hospital)
     {
@@ -37,7 +37,7 @@ public sealed class ImputationTests
         return [.. completed.Rows.Select(completed.Table.Find("a")!.Number)];
     }
 
-    private static CompletedRecords Open(ulong lot)
+    private static CompletedRecords Open(ulong patientHash)
     {
         const double Gap = double.NaN;
         var dictionary =
@@ -47,9 +47,9 @@ public sealed class ImputationTests
         var plan = ImputationPlan.Bind(model, new MiceSettings());
         var table = new Table([new("y", [1, 2, 3, 4]), new("a", [Gap, 1, Gap, 3]), new("b", [Gap, Gap, 2, 5])], 4)
         {
-            Lots = new Lazy<ulong[]>([lot, 7, 8, 9]),
+            PatientHashes = new Lazy<ulong[]>([patientHash, 7, 8, 9]),
         };
-        var records = new Records(table, [0, 1, 2, 3], [0, 1, 2, 3]);
+        var records = new PatientRecords(table, [0, 1, 2, 3], [0, 1, 2, 3]);
         var predictors = plan.ListPredictors(FormulaModel.ListAllLevels);
         var models = new ImputationModels(predictors, ImputationModels.SumMoments(predictors, records));
         return new CompletedRecords(records, plan, models, model.WidestDesign, "job");

@@ -264,7 +264,8 @@ public class SeededFaultsTests
         public override string ToString() => Name;
     }
 
-    // Loads the broken projects, and all of ours that may use them. Libraries such as NUnit are shared with this process.
+    // Loads the broken projects, and all of ours that may use them. Libraries such as NUnit are shared with this
+    // process.
     private sealed class BrokenBuild(Dictionary<string, byte[]> images) : AssemblyLoadContext("broken")
     {
         protected override Assembly? Load(AssemblyName name)

@@ -16,7 +16,7 @@ public class ModelDesignTests
 
     private static readonly TargetPlan Ill = new() { Column = "ill", Kind = OutcomeKind.Binary };
 
-    private static readonly Records Patients = MadeUpColumns.RecordsOf(
+    private static readonly PatientRecords Patients = MadeUpColumns.RecordsOf(
         4, new Column("Age", [70, double.NaN, 130, 0]), MadeUpColumns.Words("SEX", "M", null, "F", "x"),
         new Column("ill", [1, 0, 1, 0]));
 
@@ -55,7 +55,7 @@ public class ModelDesignTests
             new Column("ill", [.. all.Select(row => row % 5 == 0 ? 1.0 : 0)])).Table;
         int[] rows = [.. all.Select(row => row * 1234 % all.Length).Where(row => row % 11 != 0)];
         var prepared = PlainForm.Create([Age with { IsMarked = true }, Sex], Ill).Tabulate(
-            new Records(table, rows, all[..rows.Length]), "the query");
+            new PatientRecords(table, rows, all[..rows.Length]), "the query");
         Assert.That(prepared.Values.ToArray(), Is.EqualTo(rows.SelectMany(row =>
             new[] { row % 7 == 0 ? .5 : (row - 60) / 10.0, row % 7 == 0 ? 1 : 0, row % 3 == 0 ? 1 : 0 })));
         Assert.That(prepared.Labels.ToArray(), Is.EqualTo(rows.Select(row => row % 5 == 0 ? 1 : 0)));
@@ -64,7 +64,7 @@ public class ModelDesignTests
     [Test]
     public void Patients_without_a_value_that_the_job_needs_are_left_out_and_counted()
     {
-        var visits = new Records(Patients.Table, [0, 1, 2, 3], [0, 0, 1, 2]);
+        var visits = new PatientRecords(Patients.Table, [0, 1, 2, 3], [0, 0, 1, 2]);
         var leftOut = new SortedDictionary<string, int>();
         var used = visits.Usable(
             new ModelDesign(Ill) { Formula = "ill ~ log(age)", Columns = [Age.Column] }, leftOut);
@@ -83,7 +83,7 @@ public class ModelDesignTests
             new TestCaseData(kind, column, labels).SetArgDisplayNames($"{kind}");
     }
 
-    private static readonly Records Outcomes = MadeUpColumns.RecordsOf(
+    private static readonly PatientRecords Outcomes = MadeUpColumns.RecordsOf(
         4, new Column("ill", [1, 0, 1, 0]), new Column("time", [10, 11, 12, 19]),
         MadeUpColumns.Words("stage", "II", "I", "III", "I"));
 

@@ -16,7 +16,7 @@ public sealed class FormulaTests
         new("serum crea", ColumnType.Number),
         new("sex", ColumnType.Category) { Values = ["F", "M"] });
 
-    private static readonly Records Patients = new(new Table(
+    private static readonly PatientRecords Patients = new(new Table(
     [
         new Column("y", [0, 1, 1]),
         new Column("age", [20, 80, 95]),
@@ -85,7 +85,8 @@ public sealed class FormulaTests
     [TestCase("age + ", "", 100_000)]
     public void A_deep_or_long_formula_is_refused(string before, string after, int times)
     {
-        var text = $"y ~ {string.Concat(Enumerable.Repeat(before, times))}age{string.Concat(Enumerable.Repeat(after, times))}";
+        var text =
+            $"y ~ {string.Concat(Enumerable.Repeat(before, times))}age{string.Concat(Enumerable.Repeat(after, times))}";
 
         Assert.That(() => CreateDesign(text), Throws.InstanceOf<FaultException>().With.Message.Contains("FA-8134"));
     }

@@ -89,5 +89,5 @@ public sealed class RowFilterTests
 
     private static string Apply(string filter) => string.Concat(RowFilter
         .Parse(filter, new DataDictionary(Dictionary))
-        .Apply(new Records(Patients, [0, 1, 2, 3], [0, 1, 2, 3])).Rows);
+        .Apply(new PatientRecords(Patients, [0, 1, 2, 3], [0, 1, 2, 3])).Rows);
 }

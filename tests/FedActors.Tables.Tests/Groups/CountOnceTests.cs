@@ -18,14 +18,14 @@ public sealed class CountOnceTests
         var outcomesRead = 0;
         var selection = new Selection
         {
-            Further = new FurtherCounts(1, _ => [Interlocked.Increment(ref counts)]),
+            Further = new ExtraCounts(1, _ => [Interlocked.Increment(ref counts)]),
             Outcome = new Expression(ValueKind.Boolean, _ => ValueReader.ReadEach(ReadOutcome)),
         };
         var run = Plans.Small(features: 1).Open(job =>
         {
             selection.Need("inputs", Expression.Read(job.Columns.Find("x0")!));
-            var cohort = new CountCohort(job, selection);
-            return new Sequence(cohort, new CheckHospitals(job, cohort));
+            var cohort = new CohortCountStage(job, selection);
+            return new AnalysisSequence(cohort, new DataCheckStage(job, cohort));
         });
         var sums = 0;
 
@@ -45,6 +45,6 @@ public sealed class CountOnceTests
     {
         int[] rows = [.. Enumerable.Range(0, Rows)];
         var table = new Table([new Column("x0", Array.ConvertAll(rows, row => 2.0 + row / 2))], Rows);
-        return new JobPatients(new Records(table, rows, rows), new Records(table, [], []));
+        return new JobPatients(new PatientRecords(table, rows, rows), new PatientRecords(table, [], []));
     }
 }

@@ -21,7 +21,7 @@ public sealed class CountingTests
         [new(Stage), new(Dose), new(Age, new NaturalSpline(0, [1, 2], 4))];
 
     // Some patients have more rows than a word has bits.
-    private static readonly Gen<Records> Hospitals =
+    private static readonly Gen<PatientRecords> Hospitals =
         Gen.Select(Gen.ULong, Gen.Int[0, 400], Gen.OneOf(Gen.Const(1), Gen.Const(3), Gen.Const(150)), MakeUp);
 
     [Test]
@@ -30,8 +30,8 @@ public sealed class CountingTests
 
     [TestCase(1)]
     [TestCase(7)]
-    public void A_hospital_of_several_parts_has_the_same_counts(int mostRowsOfPatient) =>
-        CheckGroups(MakeUp(seed: 1, rows: 17_000, mostRowsOfPatient));
+    public void A_hospital_of_several_parts_has_the_same_counts(int maxRowsOfPatient) =>
+        CheckGroups(MakeUp(seed: 1, rows: 17_000, maxRowsOfPatient));
 
     [Test]
     public void A_patient_is_lost_to_the_first_rule_that_one_of_her_rows_breaks() => Hospitals.Sample(records =>
@@ -59,7 +59,7 @@ public sealed class CountingTests
     [Test]
     public void A_column_of_values_equals_the_values_of_its_single_rows()
     {
-        var records = MakeUp(seed: 2, rows: 1500, mostRowsOfPatient: 3);
+        var records = MakeUp(seed: 2, rows: 1500, maxRowsOfPatient: 3);
         var ratio = Expression.Combine(ValueKind.Number, x => x[0] / x[1], Age, Dose);
         var choice = Expression.Combine(ValueKind.Number, Binder.Choose, Stage.Test(level => level > 0), ratio, Age);
 
@@ -69,7 +69,7 @@ public sealed class CountingTests
     [Test]
     public void A_job_reads_a_column_once_for_its_rules_and_once_for_all_its_groups()
     {
-        var records = MakeUp(seed: 3, rows: 2000, mostRowsOfPatient: 1);
+        var records = MakeUp(seed: 3, rows: 2000, maxRowsOfPatient: 1);
         var reader = new CountingReader();
         var counted = new Variable(new Expression(ValueKind.Number, _ => reader) { Name = "counted" });
         var selection = new Selection { UsesHeldOut = true };
@@ -88,10 +88,10 @@ public sealed class CountingTests
         Assert.That((reader.InColumns, reader.Alone), Is.EqualTo((2 * 2000, 0)));
     }
 
-    private static CohortCounts Count(Selection selection, Records records) =>
-        new(selection, selection.CountPatients(new JobPatients(records, new Records(records.Table, [], []))));
+    private static CohortCounts Count(Selection selection, PatientRecords records) =>
+        new(selection, selection.CountPatients(new JobPatients(records, new PatientRecords(records.Table, [], []))));
 
-    private static void CheckGroups(Records records)
+    private static void CheckGroups(PatientRecords records)
     {
         Grouping[] terms = [new("formula"), new("formula", Variables[1]), new("formula", Variables)];
         var selection = new Selection();
@@ -135,7 +135,7 @@ public sealed class CountingTests
     }
 
     // Most patients with several rows keep their values, so that some have no row in a group.
-    private static Records MakeUp(ulong seed, int rows, int mostRowsOfPatient)
+    private static PatientRecords MakeUp(ulong seed, int rows, int maxRowsOfPatient)
     {
         var random = new SplitMix64(seed);
         var order = random.Permutation(rows);
@@ -145,10 +145,10 @@ public sealed class CountingTests
         foreach (var (place, row) in order.Index())
         {
             var isFirst = left == 0;
-            left = isFirst ? Draw(mostRowsOfPatient) : left - 1;
+            left = isFirst ? Draw(maxRowsOfPatient) : left - 1;
             patientOf[row] = isFirst ? place : patientOf[order[place - 1]];
             foreach (var column in codes)
-                column[row] = isFirst || Draw(mostRowsOfPatient) == 0 ? Draw(4) - 1 : column[order[place - 1]];
+                column[row] = isFirst || Draw(maxRowsOfPatient) == 0 ? Draw(4) - 1 : column[order[place - 1]];
         }
         Column[] columns =
         [
@@ -156,7 +156,7 @@ public sealed class CountingTests
             new("dose", Array.ConvertAll(codes[1], code => code < 0 ? double.NaN : code)),
             new("age", Array.ConvertAll(codes[2], code => code < 0 ? double.NaN : code + 1)),
         ];
-        return Records.Of(new Table([.. columns], rows), order, patientOf);
+        return PatientRecords.Of(new Table([.. columns], rows), order, patientOf);
 
         int Draw(int values) => (int)(random.NextUInt64() % (ulong)values);
     }

@@ -10,7 +10,7 @@ public sealed class DotTests
         Gen.Double[-3, 3].Array[0, 30].Sample(left =>
         {
             var right = Array.ConvertAll(left, Math.Cos);
-            var lanes = new double[EightLanes.Count];
+            var lanes = new double[DeterministicSum.Count];
             for (var i = 0; i < left.Length; i++)
                 lanes[i % lanes.Length] = Math.FusedMultiplyAdd(left[i], right[i], lanes[i % lanes.Length]);
             for (var half = lanes.Length / 2; half > 0; half /= 2)
@@ -18,6 +18,6 @@ public sealed class DotTests
                 for (var i = 0; i < half; i++)
                     lanes[i] += lanes[i + half];
             }
-            return EightLanes.Dot(left, right) == lanes[0];
+            return DeterministicSum.Dot(left, right) == lanes[0];
         });
 }

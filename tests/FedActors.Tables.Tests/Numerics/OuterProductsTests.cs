@@ -16,7 +16,7 @@ public sealed class OuterProductsTests
          from isDiagonal in Gen.Bool
          select (order, weights, rows, isDiagonal)).Sample((order, weights, rows, isDiagonal) =>
         {
-            var expected = new double[isDiagonal ? order : PackedUpper.Length(order)];
+            var expected = new double[isDiagonal ? order : PackedSymmetricMatrix.Length(order)];
             var actual = new double[expected.Length];
             for (var row = 0; row < weights.Length; row++)
                 OuterProducts.Add(rows.AsSpan(row * order, order), weights[row], expected);

@@ -30,26 +30,27 @@ public class CohortTests
     [Test]
     [Category("Slow")]
     public void The_order_of_the_rows_decides_nothing([Values] bool hasId) =>
-        Gen.Select(Visits, Gen.Int).Sample((visits, seed) =>
+        Gen.Select(Visits, Gen.Int).Sample((requests, seed) =>
         {
-            var mixed = visits.ToArray();
+            var mixed = requests.ToArray();
             new Random(seed).Shuffle(mixed);
-            return PlacesOf(mixed, hasId).SequenceEqual(PlacesOf(visits, hasId));
+            return PlacesOf(mixed, hasId).SequenceEqual(PlacesOf(requests, hasId));
         });
 
     [Test]
     public void One_patient_less_changes_nothing_for_all_others() =>
-        Gen.Select(Visits, Gen.Int[0, 79]).Sample((visits, gone) =>
-            PlacesOf([.. visits.Where(visit => visit.Patient != $"p{gone}")], hasId: true)
-                .SequenceEqual(PlacesOf(visits, hasId: true).Where(place => place.Patient != $"p{gone}")));
+        Gen.Select(Visits, Gen.Int[0, 79]).Sample((requests, gone) =>
+            PlacesOf([.. requests.Where(request => request.Patient != $"p{gone}")], hasId: true)
+                .SequenceEqual(PlacesOf(requests, hasId: true).Where(place => place.Patient != $"p{gone}")));
 
     [Test]
     public void One_row_less_changes_nothing_for_all_others_if_each_row_is_a_patient() =>
-        Gen.Select(Visits, Gen.Int[0, 79]).Sample((visits, gone) =>
+        Gen.Select(Visits, Gen.Int[0, 79]).Sample((requests, gone) =>
         {
-            var (all, fewer) = (PlacesOf(visits, hasId: false), PlacesOf([.. visits.Where((_, row) => row != gone)], hasId: false));
+            var (all, fewer) = (PlacesOf(requests, hasId: false),
+                PlacesOf([.. requests.Where((_, row) => row != gone)], hasId: false));
             // Nobody can tell which of several equal rows is gone.
-            return all.Index().Any(one => one.Item with { Side = "" } == PlaceOf("", visits[gone], hasId: false)
+            return all.Index().Any(one => one.Item with { Side = "" } == PlaceOf("", requests[gone], hasId: false)
                 && all.Where((_, k) => k != one.Index).SequenceEqual(fewer));
         });
 
@@ -57,19 +58,20 @@ public class CohortTests
     public void Patients_with_equal_rows_are_on_both_sides()
     {
         var visits = Enumerable.Range(0, 400).Select(i => new Visit("", "berlin", i % 2, "F")).ToArray();
-        var tests = PlacesOf(visits, hasId: false).Where(place => place.Side == "test").CountBy(place => place.Age).ToList();
+        var tests = PlacesOf(visits, hasId: false).Where(place => place.Side == "test").CountBy(place => place.Age)
+            .ToList();
         Assert.That(tests.Select(one => one.Value), Has.Exactly(2).InRange(20, 60), "a fifth of 200");
     }
 
     [Test]
     [Category("Slow")]
-    public void A_patient_is_never_on_both_sides([Values] bool hasHeldOut) => Visits.Sample(visits =>
+    public void A_patient_is_never_on_both_sides([Values] bool hasHeldOut) => Visits.Sample(requests =>
     {
         // Some records belong to no hospital. A patient with such a record is used only for testing.
-        visits = [.. visits.Select((visit, row) => row % 17 == 0 ? visit with { Hospital = null } : visit)];
-        var sides = PlacesOf(visits, hasId: true, hasHeldOut).ToLookup(place => place.Patient, place => place.Side);
+        requests = [.. requests.Select((visit, row) => row % 17 == 0 ? visit with { Hospital = null } : visit)];
+        var sides = PlacesOf(requests, hasId: true, hasHeldOut).ToLookup(place => place.Patient, place => place.Side);
         return sides.All(patient => patient.Distinct().Count() == 1)
-            && visits.Where(visit => visit.Hospital is null || hasHeldOut && visit.IsHeldOut)
+            && requests.Where(request => request.Hospital is null || hasHeldOut && request.IsHeldOut)
                 .All(visit => sides[visit.Patient].First() == "test");
     });
 
@@ -93,8 +95,10 @@ public class CohortTests
     [Test]
     public void Hospitals_that_seem_to_share_most_patients_get_advice_on_making_ids_unique()
     {
-        var visits = Enumerable.Range(0, 40).Select(i => new Visit($"{i / 2}", i % 2 == 0 ? "berlin" : "paris", i, "F")).ToArray();
-        Assert.That(CohortOf(visits, hasId: true, hasHeldOut: false).Notes.Single(), Does.Contain("hospital || '-' || patient AS patient"));
+        var visits = Enumerable.Range(0, 40).Select(i => new Visit($"{i / 2}", i % 2 == 0 ? "berlin" : "paris", i, "F"))
+            .ToArray();
+        Assert.That(CohortOf(visits, hasId: true, hasHeldOut: false).Notes.Single(),
+            Does.Contain("hospital || '-' || patient AS patient"));
     }
 
     [Test]
@@ -112,7 +116,8 @@ public class CohortTests
     [Test]
     public void Ids_that_differ_only_in_their_spelling_are_counted()
     {
-        var cohort = CohortOf([new("p1", "berlin", 50, "F"), new("P1", "paris", 50, "F"), new("7", "paris", 60, "M"), new("007", "berlin", 60, "M")],
+        var cohort = CohortOf([new("p1", "berlin", 50, "F"), new("P1", "paris", 50, "F"), new("7", "paris", 60, "M"),
+            new("007", "berlin", 60, "M")],
             hasId: true, hasHeldOut: true);
         Assert.That(cohort.Notes, Has.Some.StartsWith("2 ids in the column patient differ"));
     }
@@ -130,7 +135,8 @@ public class CohortTests
     public void The_order_of_the_rows_decides_nothing_at_a_large_hospital_either()
     {
         Visit[] visits = [.. Enumerable.Range(0, 130_000).Select(i => new Visit($"p{i}", "a", i % 90, null))];
-        Assert.That(PlacesOf(visits, hasId: true).SequenceEqual(PlacesOf([.. Enumerable.Reverse(visits)], hasId: true)));
+        Assert.That(
+            PlacesOf(visits, hasId: true).SequenceEqual(PlacesOf([.. Enumerable.Reverse(visits)], hasId: true)));
     }
 
     [Test]
@@ -147,7 +153,8 @@ public class CohortTests
 
     [Test]
     public void A_table_that_does_not_say_whose_patients_it_has_is_refused_with_advice() =>
-        AssertFault(new Table([new Column("age", [1, 2])], 2), AnalysisFaults.MissingColumn, "SELECT *, ward AS hospital");
+        AssertFault(
+            new Table([new Column("age", [1, 2])], 2), AnalysisFaults.MissingColumn, "SELECT *, ward AS hospital");
 
     [TestCase(double.PositiveInfinity)]
     [TestCase(-1e16)]
@@ -156,8 +163,10 @@ public class CohortTests
         AnalysisFaults.NotANumber, "at hospital paris");
 
     [Test]
-    public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => new DictionaryCheck(new Table([
-        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), new("", "")).Apply(new()),
+    public void A_second_line_with_the_names_of_the_columns_is_refused() =>
+        Assert.That(() => new DictionaryCheck(new Table([
+        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), new("",
+        "")).Apply(new()),
         Throws.TypeOf<FaultException>().With.Message.Contain("is repeated among the patients"));
 
     [Test]
@@ -213,33 +222,33 @@ public class CohortTests
 
     private sealed record Place(string Side, string Patient, string? Hospital, int Age, string? Sex);
 
-    private static Place PlaceOf(string side, Visit visit, bool hasId) =>
-        new(side, hasId ? visit.Patient : "", visit.Hospital, visit.Age, visit.Sex);
+    private static Place PlaceOf(string side, Visit request, bool hasId) =>
+        new(side, hasId ? request.Patient : "", request.Hospital, request.Age, request.Sex);
 
     // Each record with its side, in the order in which a hospital uses them.
-    private static List<Place> PlacesOf(Visit[] visits, bool hasId, bool hasHeldOut = false)
+    private static List<Place> PlacesOf(Visit[] requests, bool hasId, bool hasHeldOut = false)
     {
-        var cohort = CohortOf(visits, hasId, hasHeldOut);
+        var cohort = CohortOf(requests, hasId, hasHeldOut);
         return
         [
             .. cohort.Hospitals.SelectMany(one => Of("train", one.Train).Concat(Of("test", one.Test))),
             .. Of("test", cohort.OfNoHospital),
         ];
 
-        IEnumerable<Place> Of(string side, Records records) =>
-            records.Rows.Select(row => PlaceOf(side, visits[row], hasId));
+        IEnumerable<Place> Of(string side, PatientRecords records) =>
+            records.Rows.Select(row => PlaceOf(side, requests[row], hasId));
     }
 
-    private static Cohort CohortOf(Visit[] visits, bool hasId, bool hasHeldOut)
+    private static Cohort CohortOf(Visit[] requests, bool hasId, bool hasHeldOut)
     {
         Column[] columns =
         [
-            MadeUpColumns.Words("hospital", visits.Select(visit => visit.Hospital)),
-            new("age", [.. visits.Select(visit => (double)visit.Age)]),
-            MadeUpColumns.Words("sex", visits.Select(visit => visit.Sex)),
-            .. hasId ? [MadeUpColumns.Words("patient", visits.Select(visit => visit.Patient))] : (Column[])[],
-            .. hasHeldOut ? [new("held_out", [.. visits.Select(visit => visit.IsHeldOut ? 1.0 : 0)])] : (Column[])[],
+            MadeUpColumns.Words("hospital", requests.Select(request => request.Hospital)),
+            new("age", [.. requests.Select(visit => (double)visit.Age)]),
+            MadeUpColumns.Words("sex", requests.Select(visit => visit.Sex)),
+            .. hasId ? [MadeUpColumns.Words("patient", requests.Select(visit => visit.Patient))] : (Column[])[],
+            .. hasHeldOut ? [new("held_out", [.. requests.Select(visit => visit.IsHeldOut ? 1.0 : 0)])] : (Column[])[],
         ];
-        return Cohort.Of(new Table([.. columns], visits.Length), null, Holdout, "the query");
+        return Cohort.Of(new Table([.. columns], requests.Length), null, Holdout, "the query");
     }
 }

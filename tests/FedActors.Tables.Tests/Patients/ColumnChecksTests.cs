@@ -16,7 +16,8 @@ public class ColumnChecksTests
     [TestCase("costs", 100_003, double.NaN, ExpectedResult = false)]
     public bool One_missing_or_repeated_number_does_not_hide_an_id(string name, int step, double first) =>
         ColumnChecks.NumbersPatients(
-            new Column(name, [first, .. Enumerable.Range(1, 199).Select(i => (double)i * step)]), [.. Enumerable.Range(0, 200)]) is not null;
+            new Column(name, [first, .. Enumerable.Range(1, 199).Select(i => (double)i * step)]),
+            [.. Enumerable.Range(0, 200)]) is not null;
 
     [TestCase(0, ExpectedResult = true)]
     [TestCase(2, ExpectedResult = true)]
@@ -44,15 +45,18 @@ public class ColumnChecksTests
     public void Numbers_that_count_the_patients_of_each_hospital_are_no_input()
     {
         int[][] hospitals = [[.. Enumerable.Range(0, 30)], [.. Enumerable.Range(30, 30)]];
-        var table = new Table([new Column("nr", [.. Enumerable.Range(0, Rows).Select(i => i % 30 + 1.0)]), new Column("ill", Ill)], Rows);
-        Assert.That(ColumnChecks.Suspicion(table.Columns[0], new TargetPlan { Column = "ill" }, table, [.. hospitals.SelectMany(own => own)],
+        var table = new Table(
+            [new Column("nr", [.. Enumerable.Range(0, Rows).Select(i => i % 30 + 1.0)]), new Column("ill", Ill)], Rows);
+        Assert.That(ColumnChecks.Suspicion(
+            table.Columns[0], new TargetPlan { Column = "ill" }, table, [.. hospitals.SelectMany(own => own)],
             hospitals), Does.Contain("a patient id"));
     }
 
     [Test]
     public void Words_that_differ_only_in_upper_and_lower_case_are_reported()
     {
-        Assert.That(ColumnChecks.CaseAdvice("sex", ["F", "M", "m"]), Does.StartWith("'M' and 'm'").And.Contain("lower(\"sex\")"));
+        Assert.That(ColumnChecks.CaseAdvice("sex", ["F", "M", "m"]),
+            Does.StartWith("'M' and 'm'").And.Contain("lower(\"sex\")"));
         Assert.That(ColumnChecks.CaseAdvice("sex", ["F", "M"]), Is.Null);
     }
 
@@ -98,15 +102,19 @@ public class ColumnChecksTests
     public void A_time_in_another_unit_repeats_the_target(double hours, string? why)
     {
         var days = new Column("days", [.. Enumerable.Range(0, Rows).Select(i => 1.0 + i * 7 % 53)]);
-        var stay = new Column("stay", [.. Enumerable.Range(0, Rows).Select(i => Math.Round(hours * days.Number(i), 1) + i * 11 % 13 * (hours > 0 ? 0.1 : 1))]);
-        foreach (var target in (TargetPlan[])[new TargetPlan { Column = "days" }, new TargetPlan { Time = "days", Event = "ill", Kind = OutcomeKind.Survival }])
-            Assert.That(ColumnChecks.Suspicion(stay, target, new Table([stay, days, new Column("ill", [.. Ill])], Rows), [.. Enumerable.Range(0, Rows)]),
+        var stay = new Column("stay", [.. Enumerable.Range(0, Rows)
+            .Select(i => Math.Round(hours * days.Number(i), 1) + i * 11 % 13 * (hours > 0 ? 0.1 : 1))]);
+        foreach (var target in (TargetPlan[])[new TargetPlan { Column = "days" },
+            new TargetPlan { Time = "days", Event = "ill", Kind = OutcomeKind.Survival }])
+            Assert.That(ColumnChecks.Suspicion(stay, target, new Table([stay, days, new Column("ill", [.. Ill])], Rows),
+                [.. Enumerable.Range(0, Rows)]),
                 why is null ? Is.Null : Does.Contain(why));
     }
 
     [Test]
     public void A_good_marker_of_few_patients_is_an_input() =>
-        Assert.That(SuspicionOf(new Column("psa", [.. Enumerable.Range(0, Rows).Select(i => Ill[i] == 1 ? 4.1 + i % 9 : 4 - i * 7 % 40 * 0.1)])), Is.Null);
+        Assert.That(SuspicionOf(new Column("psa",
+            [.. Enumerable.Range(0, Rows).Select(i => Ill[i] == 1 ? 4.1 + i % 9 : 4 - i * 7 % 40 * 0.1)])), Is.Null);
 
     [TestCase("24.12.2023,01.02.2024", "'%d.%m.%Y'")]
     [TestCase("2023-12-24 10:30,2024-02-01 08:00", "'%Y-%m-%d %H:%M'")]
@@ -114,11 +122,13 @@ public class ColumnChecksTests
     [TestCase("12/24/2023,02/01/2024", "'%m/%d/%Y'")]
     [TestCase("12/24/2023,24/12/2023", "hospital by hospital")]
     public void Dates_as_text_get_advice_on_how_to_convert_them(string dates, string says) =>
-        Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", dates.Split(',')), dates.Split(',').Length, null).Remark, Does.Contain(says));
+        Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", dates.Split(',')), dates.Split(',').Length, null)
+            .Remark, Does.Contain(says));
 
     [Test]
     public void Birth_dates_in_the_future_are_named() =>
-        Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", "2061-09-18", "1990-01-01"), 2, "DATE").Remark, Does.Contain("INTERVAL 100 YEARS"));
+        Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", "2061-09-18", "1990-01-01"), 2, "DATE").Remark,
+            Does.Contain("INTERVAL 100 YEARS"));
 
     [Test]
     public void A_text_column_that_repeats_the_target_is_reported()
@@ -181,7 +191,8 @@ public class ColumnChecksTests
         int[] rows = [.. Enumerable.Range(0, Rows)];
         var before = new Column("before", [.. rows.Select(i => i == 0 ? 3200.0 : i % 13)]);
         var after = new Column("after", [.. rows.Select(i => i == 0 ? 4100.0 : i % 13 + i % 7)]);
-        Assert.That(ColumnChecks.Suspicion(before, new TargetPlan { Column = "after" }, new Table([before, after], Rows), rows),
+        Assert.That(
+            ColumnChecks.Suspicion(before, new TargetPlan { Column = "after" }, new Table([before, after], Rows), rows),
             Is.Null);
     }
 

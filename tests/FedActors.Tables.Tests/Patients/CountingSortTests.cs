@@ -8,7 +8,8 @@ public sealed class CountingSortTests
     [Test]
     public void Entries_are_sorted_by_group_and_keep_their_order_within_a_group() =>
         Gen.Int[0, 9].Array[0, 100].Sample(groupOf =>
-            CountingSort.OrderOf(groupOf, 10).SequenceEqual(Enumerable.Range(0, groupOf.Length).OrderBy(i => groupOf[i])));
+            CountingSort.OrderOf(groupOf, 10)
+                .SequenceEqual(Enumerable.Range(0, groupOf.Length).OrderBy(i => groupOf[i])));
 
     // The rows of one patient share the upper half of their hashes.
     [Test]

@@ -47,7 +47,8 @@ public sealed class HospitalChecksTests
     public void A_hospital_that_writes_in_its_own_way_is_named(string ulm, string bern, string? says)
     {
         var (one, other) = (ulm.Split(','), bern.Split(','));
-        var stage = MadeUpColumns.Words("stage", All.Select(i => i < 100 ? one[i % one.Length] : other[i % other.Length]));
+        var stage =
+            MadeUpColumns.Words("stage", All.Select(i => i < 100 ? one[i % one.Length] : other[i % other.Length]));
         var advice = HospitalChecks.OwnWords(stage, [("ulm", All[..100]), ("bern", All[100..])]);
         Assert.That(advice, says is null ? Is.Null : Does.Contain(says).And.Contain("CASE \"stage\""));
     }

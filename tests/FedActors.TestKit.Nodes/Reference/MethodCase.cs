@@ -97,7 +97,8 @@ public sealed class MethodCase(string name)
     {
         "gapOfRDefaults" or "noFiniteEstimate" => [],
         "rows" => [Expect(key, value)],
-        "deviance" or "nullDeviance" or "residualDf" or "dispersion" or "aic" or "theta" or "logLikelihood" or "events" =>
+        "deviance" or "nullDeviance" or "residualDf" or "dispersion" or "aic" or "theta" or "logLikelihood"
+            or "events" =>
             [Expect($"fit/{key}/value", value)],
         "likelihoodRatio" => [Expect("tests/likelihood ratio/statistic", value)],
         "score" => [Expect("tests/score/statistic", value)],

@@ -23,27 +23,32 @@ public static class ReferencePatients
         return (Number(row[2]), Number(row[3]));
     }
 
-    public static double ReadP(string what, string name) => Number(Numbers.Single(row => row[0] == what && row[1] == name)[4]);
+    public static double ReadP(string what, string name) =>
+        Number(Numbers.Single(row => row[0] == what && row[1] == name)[4]);
 
     /// <summary>R's names of the terms, in R's order.</summary>
-    public static IEnumerable<string> ListNames(string what) => Numbers.Where(row => row[0] == what).Select(row => row[1]);
+    public static IEnumerable<string> ListNames(string what) =>
+        Numbers.Where(row => row[0] == what).Select(row => row[1]);
 
     /// <summary>One table for each hospital.</summary>
     /// <param name="knowsPatients">Whether the tables know which rows are of one patient.</param>
     public static PatientTable[] Hospitals(OutcomeKind outcome, bool knowsPatients = false, bool entersLate = false) =>
-        [.. Patients.Skip(1).GroupBy(row => row[0]).Select(rows => TableOf([Patients[0], .. rows], outcome, knowsPatients, entersLate))];
+        [.. Patients.Skip(1).GroupBy(row => row[0])
+            .Select(rows => TableOf([Patients[0], .. rows], outcome, knowsPatients, entersLate))];
 
     private static PatientTable TableOf(string[][] rows, OutcomeKind outcome, bool knowsPatients, bool entersLate)
     {
         var ids = Column("patient", rows);
         var columns = Inputs.Select(name => Column(name, rows)).ToArray();
         double[] values = [.. columns[0].SelectMany((_, row) => columns.Select(column => column[row]))];
-        double[] entries = [.. Column("days", rows).Zip(columns[0], (days, age) => 10 * Math.Floor(days * (age % 4) / 40))];
+        double[] entries =
+            [.. Column("days", rows).Zip(columns[0], (days, age) => 10 * Math.Floor(days * (age % 4) / 40))];
         return new PatientTable(Inputs, values, outcome switch
         {
             OutcomeKind.Binary => Outcomes.Binary(Column("sick", rows)),
             OutcomeKind.Real => Outcomes.Real(Column("pressure", rows)),
-            OutcomeKind.Class => Outcomes.Class([.. Column("sick", rows).Zip(Column("died", rows), (a, b) => a + b)], 3),
+            OutcomeKind.Class =>
+                Outcomes.Class([.. Column("sick", rows).Zip(Column("died", rows), (a, b) => a + b)], 3),
             _ => Outcomes.Survival(Column("days", rows), Column("died", rows), null, entersLate ? entries : null),
         }, knowsPatients ? [.. ids.Select(id => ids.Distinct().ToList().IndexOf(id))] : null);
     }

@@ -1,0 +1,29 @@
+using FedActors.Reports.Serving;
+using FedActors.Runtime.Membership;
+
+namespace FedActors.Client.Consoles;
+
+/// <summary>The federation's console while this program serves it.</summary>
+public sealed class RunningConsole(ConsoleUser user, ConsoleServer server, LoginLinks links) : IAsyncDisposable
+{
+    private static readonly TimeSpan Session = TimeSpan.FromHours(8);
+
+    /// <param name="port">On loopback; 0 for a free one.</param>
+    public static async Task<RunningConsole> StartAsync(ConsoleUser user, int port, TimeProvider clock)
+    {
+        var links = new LoginLinks(Directory.CreateTempSubdirectory("fedactors-console-").FullName, clock);
+        var login = new OneTimeLinkLogin(port, links.Redeem, Session);
+        var server = await ConsoleServer.StartAsync(new FederationConsole(user, clock), login, clock);
+        links.Announce(server.Address);
+        return new RunningConsole(user, server, links);
+    }
+
+    public Uri IssueLink() => links.Issue(user.Name)!;
+
+    public async ValueTask DisposeAsync()
+    {
+        await server.DisposeAsync();
+        links.Announce(null);
+        user.Hub.Dispose();
+    }
+}

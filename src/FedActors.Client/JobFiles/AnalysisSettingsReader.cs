@@ -1,0 +1,178 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+using FedActors.Statistics.Effects;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Reads the keys of a job's analysis. <see cref="SettingReader"/> knows most of them from the analysis's
+/// record. This class adds the few types that have a form of their own, or that name a file.</summary>
+internal sealed class AnalysisSettingsReader
+{
+    private const string StartKey = "start", FileKey = "file";
+
+    private readonly SettingReader _records;
+    private bool _startsFromJob;
+
+    public AnalysisSettingsReader(SettingReader records)
+    {
+        _records = records;
+        records.ByHand[typeof(TargetSettings)] = new TargetSection(records).ReadTarget;
+        records.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) => ReadMetrics(evaluation.Section(key));
+        records.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
+        records.Complete = (record, section) => record switch
+        {
+            IStartSection model => ReadModel(model, section),
+            IFinishedSection model => ReadFinishedModel(model, section),
+            _ => record,
+        };
+    }
+
+    /// <summary>The planned jobs that <c>model.from</c> can name before they have run.</summary>
+    public ImmutableArray<CompiledJob> Planned { get; init; } = [];
+
+    /// <summary>The files that travel with the job.</summary>
+    public ImmutableArray<AttachedFile> Files { get; private set; } = [];
+
+    /// <summary>The start weights; null if the job names no file with them.</summary>
+    public GlobalModel? Weights { get; private set; }
+
+    /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
+    public ModelFolder? Finished { get; private set; }
+
+    /// <summary>Whether a script trains or tests the model.</summary>
+    public bool RunsScript { get; private set; }
+
+    /// <summary>The network that the job trains or tests; null if it has none.</summary>
+    public NetworkDescription? Network { get; private set; }
+
+    /// <param name="job">Receives the faults.</param>
+    /// <returns>A record of <see cref="AnalysisKind.SettingsType"/>.</returns>
+    public object Read(AnalysisKind analysis, HoconReader job)
+    {
+        _startsFromJob = job.Has(JobSource.StartKey);
+        _records.ListChoices = analysis.ListChoices;
+        var settings = _records.Read(analysis.SettingsType, job);
+        return Finished?.AddTo(settings, job.Section("model")) ?? settings;
+    }
+
+    private static ImmutableArray<NamedContrast> ReadContrasts(HoconReader section) =>
+        [.. section.KeysAsWritten.Select(name => new NamedContrast(name, section.Text(name)))];
+
+    private static ImmutableArray<Metric> ReadMetrics(HoconReader section) =>
+        [.. section.KeysAsWritten.Select(name => ReadMetric(section.Section(name), name))];
+
+    private static Metric ReadMetric(HoconReader section, string name)
+    {
+        var minimum = section.Number("minimum", -Metric.Widest, Metric.Widest);
+        var maximum = section.Number("maximum", -Metric.Widest, Metric.Widest);
+        var better = section.OneOf("better", ["higher", "lower"]);
+        section.Done();
+        return new Metric(name, minimum, maximum, IsHigherBetter: better == "higher");
+    }
+
+    private IStartSection ReadModel(IStartSection model, HoconReader section)
+    {
+        if (section.Keys.Contains(ModelFolder.Key) && section.Has(ModelFolder.Key))
+            section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
+                ModelFolder.Key, "Set analysis = validate. To train a model further, write start-from.");
+        if (model.RunsNetwork())
+            return ReadNetwork(model, section);
+        if (!model.RunsScript())
+            return model;
+        var script = new ScriptSection(section);
+        return ReadStart((IStartSection)ReadScript(model, section, script.Read()), section, script.Folder);
+    }
+
+    private IStartSection ReadNetwork(IStartSection model, HoconReader section)
+    {
+        const string Fix = "Name the file that fedactors.write_network has written. See docs/networks.md.";
+        var path = Path.Combine(section.Folder, section.Text(FileKey));
+        if (section.Text("numbers", "float32") != "float32")
+            section.Report(InputFaults.NotAllowedTogether, "A network always has float32.", "numbers", "Remove it.");
+        if (section.IsFaulty(FileKey))
+            return model;
+        try
+        {
+            using var stream = File.OpenRead(path);
+            var file = NetworkFile.Read(stream);
+            Network = file.Description;
+            Attach(AttachedFile.Of(AttachedFile.Network, file.Graph));
+            if (!_startsFromJob)
+                Keep(SavedWeights.Of(file).Weights);
+            return model.WithNetwork(file.Description).WithTensors(file.Layout.Lines, ElementType.Float32);
+        }
+        catch (FormatException e)
+        {
+            section.Report(InputFaults.WrongType, e.Message, FileKey, Fix);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            section.Report(InputFaults.DataFileMissing, $"The network cannot be read: {path}.", FileKey, Fix);
+        }
+        return model;
+    }
+
+    private IScriptSection ReadScript(
+        IScriptSection model, HoconReader section, (string Run, List<AttachedFile> Files) script)
+    {
+        RunsScript = true;
+        script.Files.ForEach(Attach);
+        var settings = ScriptSettingsSection.Read(section.Section("settings"));
+        return model.WithScript(new TrainingScript(script.Run, settings));
+    }
+
+    // The job gets the file's tensors. Its weights travel too, unless an earlier job gives them.
+    private IStartSection ReadStart(IStartSection model, HoconReader section, string folder)
+    {
+        var text = section.Text(StartKey);
+        if (text.Length == 0)
+            return model;
+        try
+        {
+            var start = StartWeights.Read(Path.Combine(folder, text));
+            if (!_startsFromJob)
+                Keep(start.Model);
+            return model.WithTensors(start.Tensors, start.Model.Element);
+        }
+        catch (FaultException e)
+        {
+            section.Report(e.Faults[0].Number, e.Faults[0].What, StartKey, e.Faults[0].Fix);
+            return model;
+        }
+    }
+
+    private IScriptSection ReadFinishedModel(IFinishedSection model, HoconReader section)
+    {
+        if (!section.Has(ModelFolder.Key))
+            return model;
+        var earlier = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
+        Finished = earlier is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, earlier);
+        Network = Finished.Model.Facts?.Network;
+        if (Network is not null)
+            Attach(earlier?.Terms.FindFile(AttachedFile.Network)
+                ?? AttachedFile.Of(AttachedFile.Network, Finished.Model.Graph));
+        if (Finished.Model.Weights is { } weights)
+            Keep(weights);
+        if (Finished.Model.Facts?.Script is not { } trained)
+            return model;
+        return earlier is null || section.Has(ScriptSection.RunKey)
+            ? ReadScript(model, section, new ScriptSection(section).Read())
+            : ReadScript(model, section, (trained.Run, [.. ScriptFiles.List(earlier.Terms)]));
+    }
+
+    private void Keep(GlobalModel weights)
+    {
+        Weights = weights;
+        Attach(AttachedFile.Of(AttachedFile.Start, weights.ParameterBytes()));
+    }
+
+    private void Attach(AttachedFile file) => Files = Files.Add(file);
+}

@@ -1,0 +1,33 @@
+using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Client.Results;
+
+/// <summary>Words the hospitals' test of a job's final model.</summary>
+public static class FinalEvaluationText
+{
+    /// <summary>One phrase; null if the result has no such test.</summary>
+    public static string? Describe(JobResult result)
+    {
+        if (result.Metrics is not { } metrics || result.Evaluation is not var (isHeldOut, _))
+            return null;
+        var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)));
+        var figures = string.Join(", ", known.Select(metric => Describe(metrics, metric)));
+        var count = result.WriteTested();
+        if (NoisyMetric.FindMain(result) is { } noisy)
+            figures = $"{noisy}";
+        if (result.Model is null)
+            return $"{figures} on {count} patients";
+        return $"{figures} of the final model on {count} {(isHeldOut ? "held-out" : "training")} patients";
+    }
+
+    private static string Describe(Metrics metrics, Metric metric)
+    {
+        var text = $"{MetricInfo.Of(metric).Name} {NumberText.Of(metrics.Of(metric), 4)}";
+        if (metrics.FindOwn(metric)?.FindInterval() is not var (low, high))
+            return text;
+        return $"{text} ({NumberText.Of(low, 4)} to {NumberText.Of(high, 4)})";
+    }
+}

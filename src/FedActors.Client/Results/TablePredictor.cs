@@ -1,0 +1,215 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using CsvHelper;
+using FedActors.Client.Files;
+using FedActors.Core.Dictionaries;
+using FedActors.Data.Drafting;
+using FedActors.Data.Queries;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Client.Results;
+
+/// <summary>The risk of each row until one time. NaN if the model has no answer.</summary>
+public sealed record RisksUntil(double Time, double[] Risks);
+
+/// <summary>A trained model, applied to a person's own table.</summary>
+public sealed class TablePredictor
+{
+    private const string AnswerColumn = "prediction";
+
+    private readonly TrainedModel _model;
+    private readonly string[] _files;
+    private readonly HashSet<string> _needed;
+    private readonly CancellationToken _cancellationToken;
+
+    /// <param name="source">As <see cref="TableFiles.ChooseSource"/> gives it for these files.</param>
+    /// <param name="files">Empty for a query or a data frame.</param>
+    /// <param name="readsTarget">Whether the caller compares the predictions with the true outcomes.</param>
+    /// <exception cref="FaultException">The table cannot be read, or does not fit the model.</exception>
+    public TablePredictor(
+        TrainedModel model, PatientSource source, string[] files, bool readsTarget, CancellationToken cancellationToken)
+    {
+        _model = model;
+        _files = files;
+        _cancellationToken = cancellationToken;
+        var inputs = model.Design.Columns;
+        _needed = new(inputs.Select(input => input.Name), StringComparer.OrdinalIgnoreCase);
+        _needed.UnionWith(model.Design.Files);
+        if (readsTarget)
+            _needed.UnionWith(model.Design.Target.Columns);
+
+        // An expression needs its columns as they were declared. A plain input is read more leniently.
+        var computed = model.Design.FillsMissing
+            ? new StoredVariables(model.Design.Variables, inputs).ListSources(model.Design.Inputs).Entries
+            : inputs;
+        var ofTarget = model.Variables.ListSources(_needed).Entries;
+        var sources = new DataDictionary(computed.UnionBy(ofTarget, column => column.Name));
+        _needed.UnionWith(sources.Entries.Select(column => column.Name));
+
+        var table = Read(source);
+        if (new EncoderCheck(table).FindFaults(model.Facts.Encoders, source).ToList() is [_, ..] foreign)
+            throw new FaultException(foreign);
+        // A column with F alone looks like false, and one with 1 alone like a number.
+        var categories = inputs.Concat(ofTarget).Where(one => one.Type == ColumnType.Category).Select(one => one.Name);
+        var misread = categories.Distinct().Select(table.Find).OfType<Column>().Where(column => !column.IsText)
+            .Select(column => column.Name).ToList();
+        if (misread.Count > 0 && AreRead("read_csv"))
+            table = ReadWith($"types = {TableFiles.WriteAsText(misread)}");
+        if (TableRules.FindMissing(sources.Entries.Select(column => column.Name), table) is { } missing)
+            throw new FaultException(missing with { Where = "the new patients" });
+        if (!sources.Entries.IsEmpty)
+            table = AddVariables(table, CheckWithoutRanges(table, sources, source));
+        Table = model.Known(table);
+        Network = model.Facts.Network is not null ? new NetworkPredictor(model, source.Folders) : null;
+        Numbers = Network?.Predict(Table, cancellationToken) ?? model.Predict(Table);
+        Risks = model.Baseline is { } baseline ? SplitRisks(baseline, Numbers) : [];
+        Concerns = [.. table.Notes, .. ListConcerns(), .. Network?.Notes ?? []];
+        Notes = [.. model.Notes, .. ListAdvice(table), .. Concerns];
+    }
+
+    /// <summary>With values as the model knows them.</summary>
+    public Table Table { get; }
+
+    /// <summary>As <see cref="TrainedModel.Predict"/> gives them.</summary>
+    public double[] Numbers { get; }
+
+    /// <summary>Has the predicted masks; null unless the model is a network.</summary>
+    public NetworkPredictor? Network { get; }
+
+    /// <summary>Empty unless a Cox model predicts risks.</summary>
+    public List<RisksUntil> Risks { get; }
+
+    /// <summary>What the person should know, one sentence each.</summary>
+    public ImmutableArray<string> Notes { get; }
+
+    /// <summary>Those of the <see cref="Notes"/> that concern single rows.</summary>
+    public ImmutableArray<string> Concerns { get; }
+
+    /// <summary>For each row: the number, or the name of the class. Null if the model has no answer.
+    /// Of several risks, this is the one until the last time.</summary>
+    public object?[] ListAnswers() => ListAnswers(_model.Facts, Risks is [.., var last] ? last.Risks : Numbers);
+
+    private static List<RisksUntil> SplitRisks(BaselineHazard baseline, IEnumerable<double> risks)
+    {
+        var rows = risks.Chunk(baseline.Times.Length).ToList();
+        return [.. baseline.Times.Select((time, k) => new RisksUntil(time, [.. rows.Select(row => row[k])]))];
+    }
+
+    /// <summary>As <see cref="ListAnswers()"/>, for any <see cref="Numbers"/> of this model.</summary>
+    internal static object?[] ListAnswers(ModelMetadata model, double[] numbers)
+    {
+        if (model.Outcome != OutcomeKind.Class)
+            return [.. numbers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
+        var classes = model.Classes;
+        return [.. numbers.Chunk(classes.Length)
+            .Select(own => own.Any(double.IsNaN) ? null : classes[Predictions.FindMostProbable(own)])];
+    }
+
+    /// <summary>Repeats the person's table with one more column. Several times add a column for each.</summary>
+    public void WriteCsv(TextWriter writer) => WriteCsv(writer, ReadAsWritten());
+
+    /// <summary>As <see cref="WriteCsv(TextWriter)"/>. The file may be the table's own.</summary>
+    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
+    public void WriteCsv(string path)
+    {
+        var table = ReadAsWritten();
+        using var file = OutputFile.Create(path);
+        WriteCsv(file, table);
+    }
+
+    /// <summary>Checks the columns of expressions. A formula holds beyond the range of its patients, although nothing
+    /// has tested it there. So such values only give one of the table's notes.</summary>
+    /// <exception cref="FaultException">A value breaks another part of its declaration.</exception>
+    private static Table CheckWithoutRanges(Table table, DataDictionary needed, PatientSource source)
+    {
+        var unbounded = new DataDictionary(needed.Entries.Select(one => one with { Minimum = null, Maximum = null }));
+        table = new DictionaryCheck(table, source).Apply(unbounded);
+        var check = new DictionaryCheck(table, source);
+        var notes = needed.Entries.Where(column => !check.Passes(column)).Select(column =>
+            $"'{column.Name}' leaves its range of {Write(column.Minimum)} to {Write(column.Maximum)}. "
+            + "These predictions extrapolate. Check the unit.");
+        return table with { Notes = [.. table.Notes, .. notes] };
+
+        static string Write(double? end) => end is { } number ? NumberText.Of(number) : "any number";
+    }
+
+    // A column of the person may have a variable's name, and another meaning.
+    private Table AddVariables(Table table, Table declared)
+    {
+        var variables = _model.Variables.Compute(_needed, declared);
+        var shadowed = variables.Select(variable => table.Find(variable.Name)).OfType<Column>();
+        return table with
+        {
+            Columns = [.. table.Columns.Except(shadowed), .. variables],
+            Notes = [.. table.Notes.Union(declared.Notes)],
+        };
+    }
+
+    private void WriteCsv(TextWriter writer, Table table)
+    {
+        using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
+        var added = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
+            added[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Facts, risks);
+        added[AnswerColumn] = ListAnswers();
+        // The table can be the result of an earlier prediction.
+        var columns = table.Columns.RemoveAll(one => added.ContainsKey(one.Name));
+        csv.WriteRecord(columns.Select(column => column.Name).Concat(added.Keys).ToArray());
+        for (var row = 0; row < table.Rows; row++)
+        {
+            var answers = added.Values.Select(own => Convert.ToString(own[row], CultureInfo.InvariantCulture)!);
+            csv.WriteRecord(columns.Select(column => column.Text(row) ?? "").Concat(answers).ToArray());
+        }
+    }
+
+    private IEnumerable<string> ListAdvice(Table table)
+    {
+        var design = _model.Design;
+        if (_model.Baseline is { } baseline)
+            yield return $"A prediction is the risk of the event until '{design.Target.Time}' is "
+                + $"{NumberText.Of(baseline.Times.Max())}.";
+        foreach (var column in design.Columns.Select(input => table.Find(input.Name)).OfType<Column>())
+        {
+            if (ColumnChecks.PointsAdvice(column, table) is { } advice)
+                yield return $"'{column.Name}': {advice}";
+        }
+    }
+
+    private IEnumerable<string> ListConcerns()
+    {
+        int[] rows = [.. Enumerable.Range(0, Table.Rows)];
+        return new InputNotes(_model.Design, new PatientRecords(Table, rows, rows)).ListForNewPatients();
+    }
+
+    // Reads the table again as text, so that the output repeats each value unchanged.
+    private Table ReadAsWritten()
+    {
+        var copy = Table;
+        if (AreRead("read_csv"))
+            copy = ReadWith("all_varchar = true, header = true");
+        else if (AreRead("read_json"))
+            copy = ReadWith($"columns = {TableFiles.WriteAsText(Table.Columns.Select(column => column.Name))}");
+        return copy.Rows == Table.Rows ? copy : Table;
+    }
+
+    private bool AreRead(string reader) =>
+        _files.Length > 0 && _files.All(file => PatientSqlQuery.ReaderOf(file) == reader);
+
+    private Table ReadWith(string options)
+    {
+        var from = TableFiles.WriteReading([.. _files.Select(Path.GetFullPath)], marks: [], options);
+        return Read(TableFiles.ChooseSource([], $"SELECT * FROM {from}"));
+    }
+
+    private Table Read(PatientSource source) =>
+        PatientSqlQuery.ReadAny(source, name => !_needed.Contains(name), _cancellationToken).Table;
+}

@@ -1,0 +1,87 @@
+//  Sums over eight lanes
+//      Term i goes to lane i mod 8 with a fused multiply-add. At the end the lanes are added in halves.
+//  Repeats:  the order does not depend on the width of the machine's vectors, so every machine gives the same bits.
+//            TensorPrimitives does not promise this. So these sums exist for their bits, not for their speed.
+//  Error:    a dot product of n terms is off by at most about (n/8 + 4) 2^-53 times the sum of the terms' magnitudes.
+
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
+using System.Runtime.Intrinsics.X86;
+
+namespace FedActors.Core.Numerics;
+
+/// <summary>Sums with the same bits on every machine.</summary>
+public static class DeterministicSum
+{
+    public const int Count = 8;
+
+    /// <summary>Sum of the products of two vectors.</summary>
+    /// <param name="right">As long as <paramref name="left"/>.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static double Dot(ReadOnlySpan<double> left, ReadOnlySpan<double> right)
+    {
+        if (left.Length != right.Length)
+            throw new ArgumentException($"The vectors have {left.Length} and {right.Length} terms.", nameof(right));
+        var sum = Vector512<double>.Zero;
+        var at = 0;
+        for (; at <= left.Length - Count; at += Count)
+            sum =
+                Vector512.FusedMultiplyAdd(Vector512.Create(left.Slice(at, Count)),
+                    Vector512.Create(right.Slice(at, Count)), sum);
+        if (at == left.Length)
+            return Total(sum);
+        return Total(Vector512.FusedMultiplyAdd(LoadRest(left, at), LoadRest(right, at), sum));
+    }
+
+    /// <summary>Eight numbers in double precision.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static Vector512<double> Widen(Vector256<float> lanes)
+    {
+        if (Avx512F.IsSupported)
+            return Avx512F.ConvertToVector512Double(lanes);
+        var (low, high) = Vector256.Widen(lanes);
+        return Vector512.Create(low, high);
+    }
+
+    /// <summary>Converts whole numbers from doubles to integers.</summary>
+    /// <param name="lanes">Each whole, between -2^51 and 2^51.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static Vector512<long> ToWhole(Vector512<double> lanes)
+    {
+        if (Avx512DQ.IsSupported)
+            return Avx512DQ.ConvertToVector512Int64(lanes);
+        // From 2^52 to 2^53 the last bit of a double has the value 1, so adding to the double adds the same number to
+        // its bits.
+        var middle = Vector512.Create(1.5 * (1L << 52));
+        return (lanes + middle).AsInt64() - middle.AsInt64();
+    }
+
+    /// <summary>The sum of the lanes, added in halves.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static double Total(Vector512<double> lanes)
+    {
+        var four = lanes.GetLower() + lanes.GetUpper();
+        var two = four.GetLower() + four.GetUpper();
+        return two[0] + two[1];
+    }
+
+    // The last terms, and then zeros.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector512<double> LoadRest(ReadOnlySpan<double> terms, int at)
+    {
+        if (!Avx512F.IsSupported || terms.Length < Count)
+            return CopyRest(terms[at..]);
+        // A lane beyond the last one gives 0.
+        var lanes = Vector512<long>.Indices + Vector512.Create((long)(Count - (terms.Length - at)));
+        return Vector512.Shuffle(Vector512.Create(terms[^Count..]), lanes);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static Vector512<double> CopyRest(ReadOnlySpan<double> terms)
+    {
+        Span<double> rest = stackalloc double[Count];
+        rest.Clear();
+        terms.CopyTo(rest);
+        return Vector512.Create<double>(rest);
+    }
+}

@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>
+/// Runs analyses one after another, for example: prepare, fit, evaluate. Each part starts with the findings and weights
+/// of those before it, and counts its own sums from 0. A part may ask nothing.
+/// </summary>
+public sealed class AnalysisSequence : IAnalysis
+{
+    private readonly ImmutableArray<IAnalysis> _parts;
+
+    public AnalysisSequence(params IEnumerable<IAnalysis> parts)
+    {
+        _parts = [.. parts.SelectMany(part => part is AnalysisSequence inner ? inner._parts : [part])];
+        Limits = new AnalysisLimits(_parts.Sum(part => part.Limits.MaxRounds))
+        {
+            Revision = _parts.Select(part => part.Limits.Revision).DefaultIfEmpty(1).Max(),
+            Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
+            Variables = [.. _parts.SelectMany(part => part.Limits.Variables).Distinct()],
+            Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],
+            Work = [.. _parts.SelectMany(part => part.Limits.Work)],
+            Method = _parts.Select(part => part.Limits.Method).FirstOrDefault(method => method is not null),
+            Noise = [.. _parts.SelectMany(part => part.Limits.Noise)],
+            RunsNetwork = _parts.Any(part => part.Limits.RunsNetwork),
+            CanHoldRows = _parts.Any(part => part.Limits.CanHoldRows),
+            RunsScript = _parts.Any(part => part.Limits.RunsScript),
+            HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),
+            Validation = _parts.Select(part => part.Limits.Validation).DefaultIfEmpty().Max(),
+            ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),
+            PatientsPerCoefficient = _parts.Min(part => part.Limits.PatientsPerCoefficient),
+            MaxCells = _parts.Select(part => part.Limits.MaxCells).DefaultIfEmpty().Max(),
+            IsExact = _parts.Any(part => part.Limits.IsExact),
+        };
+    }
+
+    /// <summary>None of them is a sequence. A part may hide a sequence only if that one <see cref="IsInner"/>.
+    /// </summary>
+    public ImmutableArray<IAnalysis> Parts => _parts;
+
+    /// <summary>Whether it runs within one part of another sequence, and so needs a position of its own.</summary>
+    public bool IsInner { get; init; }
+
+    public AnalysisLimits Limits { get; }
+
+    public MaxVectorLengths MaxVectorLengths =>
+        _parts.Aggregate(default(MaxVectorLengths), (max, part) => max.Join(part.MaxVectorLengths));
+
+    public IJobModel? Model => _parts.Select(part => part.Model).FirstOrDefault(model => model is not null);
+
+    public IWarmStart? WarmStart =>
+        _parts.Select(part => part.WarmStart).FirstOrDefault(warmStart => warmStart is not null);
+
+    public IEnumerable<Fault> FindFaults(int hospitals) => _parts.SelectMany(part => part.FindFaults(hospitals));
+
+    public RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
+        _parts.Select(part => part.MeasureNeed(hospitals, data)).FirstOrDefault(need => need is not null);
+
+    public AnalysisState Start(AnalysisState before) => Begin(part: 0, before, sumsBefore: 0);
+
+    public Step? NextStep(AnalysisState state)
+    {
+        var (part, sumsBefore) = FindPosition(state);
+        if (part == _parts.Length)
+            return null;
+        return _parts[part].NextStep(state with { Sums = state.Sums - sumsBefore });
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var (part, sumsBefore) = FindPosition(state);
+        var ownSums = state.Sums - sumsBefore;
+        var folded = _parts[part].Update(state with { Sums = ownSums }, sum);
+        if (_parts[part].NextStep(folded with { Sums = ownSums + 1 }) is not null)
+            return folded;
+        return Begin(part + 1, folded, state.Sums + 1);
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result) =>
+        _parts.Aggregate(result, (soFar, part) => part.Finish(state, soFar));
+
+    public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
+        _parts.Aggregate(result, (soFar, part) => part.Review(state, soFar, rounds));
+
+    // Starts parts until one has a question.
+    private AnalysisState Begin(int part, AnalysisState state, int sumsBefore)
+    {
+        for (; part < _parts.Length; part++)
+        {
+            state = _parts[part].Start(state with { Sums = 0 });
+            if (_parts[part].NextStep(state) is not null)
+                break;
+        }
+        if (part == 0)
+            return state;
+        var position = new Position(part, sumsBefore);
+        return IsInner ? state.With(new InnerPosition(position)) : state.With(position);
+    }
+
+    private Position FindPosition(AnalysisState state) =>
+        (IsInner ? state.Find<InnerPosition>()?.Position : state.Find<Position>()) ?? new Position(0, 0);
+
+    [StatePart("inner-position")]
+    private sealed record InnerPosition(Position Position);
+
+    [StatePart("position")]
+    private sealed record Position(int Part, int SumsBefore);
+}

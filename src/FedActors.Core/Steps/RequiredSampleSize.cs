@@ -1,0 +1,35 @@
+namespace FedActors.Core.Steps;
+
+/// <summary>What an analysis with differential privacy needs, beside what the hospitals have. It is a rule of
+/// thumb.</summary>
+/// <param name="Purpose">Completes "The job needs 100 patients".</param>
+/// <param name="Events">Patients with the rarer outcome; 0 if the analysis has no such outcome.</param>
+public sealed record RequiredSampleSize(string Purpose, double Patients, double Events)
+{
+    /// <summary>Null if nobody knows the patients.</summary>
+    public long? GivenPatients { get; init; }
+
+    /// <summary>Null if nobody knows the events.</summary>
+    public long? GivenEvents { get; init; }
+
+    /// <summary>Null if the patients are unknown.</summary>
+    public bool? IsMet => GivenPatients is { } given ? given >= Patients && !(GivenEvents < Events) : null;
+
+    /// <summary>The verdict in plain words.</summary>
+    public string Describe()
+    {
+        var need = $"about {Name(Patients, Events > 0 ? Events : null)} {Purpose}.";
+        if (GivenPatients is not { } patients)
+            return $"The job needs {need}";
+        var given = $"The job has {Name(patients, Events > 0 ? GivenEvents : null)}. It needs {need}";
+        if (IsMet == true)
+            return $"The patients suffice. {given} A rare value, a wide range or an interval with few events can "
+                + "still hide figures, so try the job with fedactors simulate first.";
+        var missing = patients < Patients ? "patients" : "events";
+        return $"The {missing} do not suffice. {given} Include more patients, ask for less, or raise privacy.epsilon.";
+    }
+
+    private static string Name(double patients, double? events) => events is null
+        ? FormattableString.Invariant($"{patients:#,0} patients")
+        : FormattableString.Invariant($"{patients:#,0} patients and {events:#,0} events (of the rarer outcome)");
+}

@@ -1,0 +1,37 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Core.Studies;
+
+/// <summary>One feature of a study, and the access level that it needs.</summary>
+/// <param name="Jobs">The names of the jobs that have the feature. Empty if only the study's keys cause it.</param>
+public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<string> Jobs)
+{
+    private const int MaxNamed = 3;
+
+    public AccessLevel Level => Feature == AccessFeature.ExactJob ? AccessLevel.Planned : AccessLevel.Trusted;
+
+    /// <summary>What the researcher can do to avoid the feature, in a sentence.</summary>
+    public string Remedy => Feature switch
+    {
+        AccessFeature.ExactJob => "Add noise with job.privacy.",
+        AccessFeature.Exploring => "Remove explore, and plan the jobs.",
+        AccessFeature.TrainingWithoutNoise => "Add noise with job.privacy, or use the exact fit of a regression.",
+        AccessFeature.MissingHospitals => "Without noise, remove participation.minimum and participation.fraction.",
+        AccessFeature.Script => "Give the model as a PyTorch network, which brings no code.",
+        _ => "Raise minimum-count.",
+    };
+
+    private string Name => Feature switch
+    {
+        AccessFeature.ExactJob => "answers without noise",
+        AccessFeature.Exploring => "exploring without noise",
+        AccessFeature.TrainingWithoutNoise => "training by gradient steps without noise",
+        AccessFeature.MissingHospitals => "exact sums that may lack a hospital",
+        AccessFeature.Script => "a researcher's script",
+        _ => "a minimum-count below the policy's",
+    };
+
+    /// <summary>The feature and its first jobs, as a part of a sentence.</summary>
+    public override string ToString() => Jobs.IsEmpty ? Name : $"{Name} (job {TruncatedList.Of(Jobs, MaxNamed)})";
+}

@@ -1,0 +1,70 @@
+using System.Text.RegularExpressions;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Data.Drafting;
+
+/// <summary>
+/// Finds columns that a person must confirm before they become inputs. A model that learns from another outcome, or
+/// from another time of the follow-up, looks excellent and is useless.
+/// </summary>
+public sealed partial class SuspiciousInputs(Table table, TargetPlan target)
+{
+    private const string Question = "Is it known before the outcome?";
+    private const int Enough = 20;
+
+    private readonly int[] _rows = [.. Enumerable.Range(0, table.Rows)];
+    private List<Column>? _otherTimes;
+
+    private Column? Time => table.Find(target.Time);
+
+    // Two times of one follow-up are equal for every patient without an event.
+    private List<Column> OtherTimes => _otherTimes ??= Time is { } time
+        ? [.. table.Columns.Where(column => column != time && !column.HoldsWords && IsOftenEqual(column, time))]
+        : [];
+
+    /// <summary>Whether a column may be the time of a follow-up, by its name.</summary>
+    public static bool MayBeTime(DeclaredColumn column) =>
+        column.Type == ColumnType.Number && NameOfTime().IsMatch(column.Name);
+
+    /// <summary>The question about a column; null if there is none.</summary>
+    public string? Ask(DeclaredColumn entry)
+    {
+        var column = table.Find(entry.Name)!;
+        if (MayBeTime(entry) || OtherTimes.Contains(column))
+            return $"'{entry.Name}' may be a time of the follow-up. {Question}"
+                + (Time is null ? " For a survival model, give --time." : "");
+        if (NameOfOutcome().IsMatch(entry.Name) || entry.Type == ColumnType.Boolean && EndsOtherTime(column))
+            return $"'{entry.Name}' may be another outcome. {Question}";
+        var suspicion = ColumnChecks.Suspicion(column, target, table, _rows)
+            ?? ColumnChecks.NearCopy(column, target, table, _rows);
+        return suspicion is null ? null : $"'{entry.Name}' {suspicion}. Is it an input?";
+    }
+
+    private bool IsOftenEqual(Column column, Column time)
+    {
+        var equal = _rows.Where(row => column.Number(row) == time.Number(row)).ToList();
+        return equal.Count > table.Rows / 5 && equal.DistinctBy(time.Number).Count() >= Enough / 2;
+    }
+
+    // Where two times differ, the event of one of them has happened.
+    private bool EndsOtherTime(Column column)
+    {
+        var time = Time!;
+        return OtherTimes.Exists(other =>
+        {
+            var earlier = _rows.Where(row => other.Number(row) < time.Number(row)).ToList();
+            return earlier.Count >= Enough && ShareOfOnes(earlier) > 0.9 && ShareOfOnes(_rows.Except(earlier)) < 0.5;
+        });
+
+        double ShareOfOnes(IEnumerable<int> rows) => rows.Average(row => column.Number(row) == 1 ? 1 : 0);
+    }
+
+    [GeneratedRegex("(?i)time|days|months|surv|follow|^(t?start|t?stop|aval|os|pfs|dfs|rfs)$")]
+    private static partial Regex NameOfTime();
+
+    [GeneratedRegex("(?i)outcome|death|dead|died|mortal|surviv|relaps|recur|progress|(?<!pr)event|censor"
+        + "|^(status|cnsr)$")]
+    private static partial Regex NameOfOutcome();
+}

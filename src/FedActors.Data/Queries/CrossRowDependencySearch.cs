@@ -1,0 +1,213 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using FedActors.Tables.Patients;
+using static FedActors.Data.Queries.SqlSyntaxTree;
+
+namespace FedActors.Data.Queries;
+
+/// <summary>Searches a query for a part with which one patient can change the row of another.</summary>
+internal sealed class CrossRowDependencySearch
+{
+    private readonly HashSet<string> _aggregates;
+
+    // Each part of a long chain of WITH can read the part before it several times.
+    private readonly Dictionary<(JsonNode Query, string Ids), List<Scan>> _searched = [];
+    private bool _namesIds;
+    private string? _found;
+
+    private CrossRowDependencySearch(HashSet<string> aggregates) => _aggregates = aggregates;
+
+    /// <summary>One place where the query reads a table or a file.</summary>
+    /// <param name="Ids">The expressions that identify the patient there. Empty for a list of codes.</param>
+    private sealed record Scan(string Schema, string Table, List<QueryTerm> Ids);
+
+    /// <summary>A query after FROM or in WITH.</summary>
+    /// <param name="Outputs">The names of its columns, after a list such as t(a, b) has renamed them.</param>
+    /// <param name="With">The named queries that it can read.</param>
+    private sealed record Subquery(JsonNode Query, List<string> Outputs, ImmutableDictionary<string, Subquery> With)
+    {
+        public Subquery Renamed(List<string> names) =>
+            this with { Outputs = [.. names, .. Outputs.Where((name, k) => k >= names.Count || name == Star)] };
+    }
+
+    /// <summary>The first part that can mix patients, in words; null if there is none.</summary>
+    /// <param name="tree">DuckDB's syntax tree of the query.</param>
+    /// <param name="aggregates">The names of functions that combine rows.</param>
+    public static string? Find(JsonNode tree, HashSet<string> aggregates)
+    {
+        var search = new CrossRowDependencySearch(aggregates);
+        var nothing = ImmutableDictionary.Create<string, Subquery>(StringComparer.OrdinalIgnoreCase);
+        foreach (var statement in tree.Items("statements"))
+            search.InQuery(statement!["node"]!, [QueryTerm.Of(PatientRoles.Patient)], nothing);
+        return search._found;
+    }
+
+    // ids: the expressions over the query's result that identify the patient.
+    private List<Scan> InQuery(JsonNode query, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
+    {
+        if (_searched.TryGetValue((query, string.Concat(ids)), out var known))
+            return known;
+        foreach (var named in query["cte_map"].Items("map"))
+            with = with.SetItem(named.Text("key"),
+                SubqueryOf(named!["value"]!["query"]!["node"]!, with).Renamed(named["value"].Names("aliases")));
+        var scans = query["right"] is null ? InSelect(query, ids, with) : InUnion(query, ids, with);
+        return _searched[(query, string.Concat(ids))] =
+            [.. scans.DistinctBy(scan => (scan.Schema, scan.Table, string.Concat(scan.Ids)))];
+    }
+
+    private List<Scan> InUnion(JsonNode union, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
+    {
+        Search(union, isGrouped: false);
+        var left = union["left"]!;
+        var right = union["right"]!;
+        var kind = union.Text("setop_type");
+        var idsOfRight = kind == "UNION_BY_NAME" ? ids : ByPlace(ids, left.Outputs(), right.Outputs());
+        if (kind is "EXCEPT" or "INTERSECT"
+            && !(HoldAnId(left.Outputs(), ids) && HoldAnId(right.Outputs(), idsOfRight)))
+            _found ??= $"{kind} without the column patient";
+        // The second part of a recursive query reads the rows of the first part.
+        var withLeft = union.Text("cte_name") is [_, ..] name
+            ? with.SetItem(name, SubqueryOf(left, with).Renamed(union.Names("aliases")))
+            : with;
+        return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, withLeft)];
+    }
+
+    private List<Scan> InSelect(JsonNode select, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
+    {
+        if ((select["from_table"] ?? select["source"]) is not { } from)
+        {
+            _found ??= "something that this program cannot check";
+            return [];
+        }
+        var patients = new PatientIds(select, ids, table => SubqueryIn(table, with)?.Outputs ?? []);
+        _namesIds |= patients.AreListed;
+        var isPivot = select.Text("type") == "PIVOT";
+        Search(select, isPivot ? HoldAnId(select.Names("groups"), ids) : IsGrouped(select, patients));
+        return InFrom(from);
+
+        List<Scan> InFrom(JsonNode table)
+        {
+            if (table.Text("type") == "PIVOT")
+                return InSelect(table, patients.In(table), with);
+            Search(table, isGrouped: false);
+            if (table.Text("type") == "JOIN")
+                return Joined(InFrom(table["left"]!), InFrom(table["right"]!), _namesIds && !patients.HaveParts);
+            if (SubqueryIn(table, with) is var (query, outputs, scope))
+                return InQuery(query, ByPlace(patients.In(table), outputs, query.Outputs()), scope);
+            return NameOf(table) is [_, ..] name ? [new Scan(table.Text("schema_name"), name, patients.In(table))] : [];
+        }
+    }
+
+    // knowsCodes: whether a table without ids is a list of codes. Else it may hold patients.
+    private List<Scan> Joined(List<Scan> left, List<Scan> right, bool knowsCodes)
+    {
+        if (left.Find(one => right.Exists(other => IsSameTable(one, other) && !MayMeet(one, other, knowsCodes)))
+            is { } twice)
+            _found ??= $"a join of the table {Path.GetFileName(twice.Table)} with itself, not by patient";
+        return [.. left, .. right];
+
+        static bool IsSameTable(Scan one, Scan other) => Same(one.Table, other.Table)
+            && (Same(one.Schema, other.Schema) || one.Schema.Length == 0 || other.Schema.Length == 0);
+    }
+
+    private static bool MayMeet(Scan one, Scan other, bool knowsCodes) => (one.Ids, other.Ids) switch
+    {
+        ([], []) => knowsCodes,
+        ([], _) or (_, []) => false,
+        // One file of FHIR can hold a patient and the patient's findings.
+        _ => one.Ids.Intersect(other.Ids).Any() || one.Ids.Concat(other.Ids).SelectMany(id => id.Columns).Any(column =>
+            column.EndsWith("subject.reference", StringComparison.OrdinalIgnoreCase)
+            || column.EndsWith("patient.reference", StringComparison.OrdinalIgnoreCase)),
+    };
+
+    // Looks at a node and its expressions. isGrouped: whether each group of the surrounding SELECT is one patient.
+    private void Search(JsonNode node, bool isGrouped)
+    {
+        _found ??= Mixing(node, isGrouped);
+        foreach (var child in node.Children().Where(child => !HasOwnIds(node, child)))
+            Search(child, isGrouped);
+    }
+
+    // The methods above search these parts.
+    private static bool HasOwnIds(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
+        && child.GetPropertyName() is "cte_map" or "from_table" or "source" or "subquery" or "left" or "right";
+
+    private string? Mixing(JsonNode node, bool isGrouped) =>
+        (node.Text("type"), node.Text("class"), FunctionOf(node)) switch
+        {
+            ("LIMIT_MODIFIER" or "LIMIT_PERCENT_MODIFIER", _, _) => "LIMIT",
+            ("DISTINCT_MODIFIER", _, _) when node.Items("distinct_on_targets").Count > 0 => "DISTINCT ON",
+            ("SHOW_REF", _, _) => "SUMMARIZE or DESCRIBE",
+            ("JOIN", _, _) when node.Text("ref_type") == "POSITIONAL" => "a positional join",
+            // x = ANY (ARRAY[1, 2]) is a subquery without a table.
+            (_, "SUBQUERY", _) when node["subquery"]!["node"]!["from_table"].Text("type") != "EMPTY" =>
+                "a subquery inside an expression",
+            (_, "WINDOW", _) => "a window function",
+            (_, _, "query" or "query_table" or "json_execute_serialized_sql" or "query_to_xml" or "dblink"
+                or "crosstab" or "crosstab2" or "crosstab3" or "crosstab4") => "a query inside a text",
+            (_, _, var name) when name.Contains("_to_xml", StringComparison.Ordinal) =>
+                "a function that reads a whole table",
+            (_, _, "read_text" or "read_blob" or "parquet_metadata" or "parquet_file_metadata"
+                or "parquet_full_metadata") => "a function that describes a whole file",
+            (_, "FUNCTION", var name) when !isGrouped && IsAggregate(name) =>
+                $"the aggregate {name} over several patients",
+            _ when FunctionOf(node) == "random" || (node as JsonObject)?["sample"] is JsonObject => "a sample",
+            _ when node.Text("with_ordinality") == "WITH_ORDINALITY" && ReadsFile(node)
+                || node.Names("column_names").LastOrDefault()?.ToLowerInvariant()
+                    is "file_row_number" or "rowid" or "ctid" => "row numbers",
+            _ => null,
+        };
+
+    // PostgreSQL has aggregates such as xmlagg and jsonb_agg_strict.
+    private bool IsAggregate(string function) => _aggregates.Contains(function)
+        || function.Split('_').Any(word => word.EndsWith("agg", StringComparison.Ordinal));
+
+    private bool IsGrouped(JsonNode select, PatientIds patients)
+    {
+        List<JsonNode> items = [.. select.Selected().OfType<JsonNode>()];
+        if (select.Text("aggregate_handling") == "FORCE_AGGREGATES")            // GROUP BY ALL
+            return patients.FollowFrom(items.Where(item => !item.OwnParts().Select(FunctionOf).Any(IsAggregate)));
+        // A group can name an item of the SELECT by its place or by its alias.
+        var groups = select.Items("group_expressions").Select(group => items
+            .Where((item, k) => group!["value"].Text("value") == $"{k + 1}"
+                || group.Names("column_names") is [var name] && Same(item.Text("alias"), name))
+            .Append(group!)).ToList();
+        // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
+        return select.Items("group_sets") is { Count: > 0 } sets
+            && sets.All(set => patients.FollowFrom(set.Children().SelectMany(place => groups[(int)place])));
+    }
+
+    // Gives each column the name that its place has in another list. The places after a star are not known.
+    private static List<QueryTerm> ByPlace(List<QueryTerm> ids, List<string> names, List<string> others) =>
+        ids.ConvertAll(id => id.With(column =>
+            names.FindIndex(name => Same(name, column)) is >= 0 and var index && index < others.Count
+            && !names[..index].Concat(others[..(index + 1)]).Contains(Star)
+                ? QueryTerm.Of(others[index])
+                : QueryTerm.Of(column))!);
+
+    private static bool HoldAnId(List<string> columns, List<QueryTerm> ids) =>
+        ids.Exists(id => !id.Columns.Except(columns, StringComparer.OrdinalIgnoreCase).Any());
+
+    private static Subquery SubqueryOf(JsonNode query, ImmutableDictionary<string, Subquery> with) =>
+        new(query, query.Outputs(), with);
+
+    // Null for a table or a file.
+    private static Subquery? SubqueryIn(JsonNode table, ImmutableDictionary<string, Subquery> with)
+    {
+        var aliases = table.Names("column_name_alias");
+        if (table["subquery"]?["node"] is { } query)
+            return SubqueryOf(query, with)?.Renamed(aliases);
+        if (table.Text("schema_name").Length > 0)
+            return null;
+        return with.GetValueOrDefault(table.Text("table_name"))?.Renamed(aliases);
+    }
+
+    // The name of a table, or the last file of a function such as read_csv. Empty for other functions.
+    private static string NameOf(JsonNode table) => !ReadsFile(table) ? table.Text("table_name")
+        : table["function"].Items("children").FirstOrDefault(argument => argument.Text("class") != "COMPARISON")
+            ?.OwnParts().LastOrDefault(part => part.Text("class") == "CONSTANT")?["value"].Text("value") ?? "";
+
+    private static bool ReadsFile(JsonNode table) => FunctionOf(table["function"]).Split('_')[0] is "read" or "parquet";
+
+    private static string FunctionOf(JsonNode? node) => node.Text("function_name").ToLowerInvariant();
+}

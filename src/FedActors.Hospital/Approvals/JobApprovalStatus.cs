@@ -1,0 +1,174 @@
+using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>
+/// Where a job stands in an approved study. It must fit two versions: the one in force, because the officer has
+/// approved only that, and the newest, because a removal counts at once. The version that the job names decides nothing
+/// but its hospitals. So nobody gains by naming an old one.
+/// </summary>
+/// <param name="roster">Null if the members are unknown. Then no other hospital's renewal counts.</param>
+public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobEntry entry, Roster? roster)
+{
+    private readonly StudyJob _job = study.Read(entry, reader);
+
+    /// <summary>Whether the job runs as a planned one.</summary>
+    public bool IsPlanned => IsPlannedIn(study.Signed) && IsPlannedIn(study.Newest);
+
+    /// <summary>Whether the officer has seen the job: in the study's plan, or on its own.</summary>
+    public bool IsSeen => entry.Decision is { IsApproved: true } || entry.Begun is { IsPlanned: true } || IsPlanned;
+
+    /// <summary>Whether the job may take a model only from jobs that the officer has seen. In a study that explores,
+    /// she has accepted questions that she has not seen.</summary>
+    public bool NeedsSeenModel => !_job.HasNoise && study.Plan.Explore.Jobs == 0;
+
+    /// <summary>Whether the job takes one of the study's exploring or unplanned jobs when it begins.</summary>
+    public bool UsesAllowance => entry.Decision is null && !IsPlanned;
+
+    /// <summary>How often the hospitals have renewed their snapshots, as far as this hospital has proof.</summary>
+    public long Renewals
+    {
+        get
+        {
+            var others = entry.Signed.Snapshots.Where(one => one.Hospital != study.Hospital)
+                .DistinctBy(one => one.Hospital);
+            var proven = others.Where(one => roster is not null && one.HasValidSignature(roster, Version));
+            return proven.Select(one => one.Name.Number).Append(study.Snapshot.Number).Sum(number => number - 1L);
+        }
+    }
+
+    /// <summary>Whether the officer's decision about the waiting amendment also decides this job.</summary>
+    public bool AwaitsAmendment => study.Amendment is { } next && FindExcess(next) is null
+        && (entry.Decision is not null || FindRefusal(next) is null) && (!_job.HasNoise || CanPay(next));
+
+    private SignedStudy Version => study.FindVersion(entry.Signed.Study)!;
+
+    /// <summary>Why no officer can approve the job; null if one could.</summary>
+    public Fault? FindExcess() => FindExcess(study.Newest, isApproved: false) ?? FindExcess(study.Signed);
+
+    /// <summary>Why the job needs a decision, in sentences; null if it needs none.</summary>
+    public string? FindRefusal() =>
+        entry is { Begun: null, Decision: null } ? FindRefusal(study.Newest) ?? FindRefusal(study.Signed) : null;
+
+    /// <summary>
+    /// The first job among the sources of this job's model that the officer has not seen; null if there is none. A job
+    /// with noise may run unseen, and its author can shape its model. An exact job would then answer her question.
+    /// </summary>
+    public string? FindUnseenSource()
+    {
+        if (!NeedsSeenModel || entry.Begun is not null)
+            return null;
+        var visited = new HashSet<string>();
+        for (var job = entry; job.Signed.Job.Terms.StartFrom is { } name && visited.Add(name);)
+        {
+            if (study.FindEarlier(job) is not { } earlier
+                || !new JobApprovalStatus(reader, study, earlier, roster).IsSeen)
+                return name;
+            job = earlier;
+        }
+        return null;
+    }
+
+    /// <summary>Whether the study can pay for the job. The planned jobs keep their share, whether they have run or not.
+    /// </summary>
+    public bool FitsBudget() =>
+        entry.Begun is not null || !_job.HasNoise || CanPay(study.Signed) && CanPay(study.Newest);
+
+    // A job that has begun keeps its hospitals when an amendment adds one.
+    private Fault? FindExcess(SignedStudy version, bool isApproved = true)
+    {
+        var plan = version.Plan;
+        if (!plan.People.Contains(entry.Signed.Author))
+            return new Fault(
+                JobFaults.NotInStudy, $"Version {plan.Version} of the study does not name {entry.Signed.Author}.",
+                "", "Ask one of its people.");
+        var hospitals = Version.Plan.Hospitals;
+        var needsAll = isApproved && entry.Begun is null;
+        if (hospitals.Except(plan.Hospitals).Any() || needsAll && hospitals.Length < plan.Hospitals.Length)
+            return new Fault(JobFaults.JobBeyondStudy,
+                $"Version {plan.Version} of the study has other hospitals than the job, which needs a new name.", "",
+                "Submit it when the officers have approved the newest version.");
+        var excess = StudyReader.FindExcess(plan, _job, "job");
+        if (excess is not null || entry.Begun is { IsPlanned: true })
+            return excess;
+        return StudyReader.CheckHospitalColumn(plan, _job, "job");
+    }
+
+    private string? FindRefusal(SignedStudy version)
+    {
+        var plan = version.Plan;
+        if (IsPlannedIn(version))
+            return null;
+        if (_job.Limits.ReadsHospital && !plan.ListsHospital())
+            return "The job reads the column hospital, and is no planned run. So it needs a decision or an amendment.";
+        if (_job.HasNoise)
+            return CheckUnplannedJobs(plan);
+        if (ExplainWhyNotExploring(plan) is { } reason)
+            return $"The job has no noise and is not planned, so it needs a decision or an amendment.{reason}";
+        if (study.Approval!.StopsExploring && version == study.Signed)
+            return "This hospital has renewed its snapshot. Exploring waits until its data officer allows it again.";
+        return study.CountExplored() < plan.Explore.Jobs
+            ? null
+            : $"The job needs a decision or an amendment. The study has used the {plan.Explore.Jobs} jobs of explore.";
+    }
+
+    // The budget does not bound a search by the duration or the failure of jobs, because a job can cost almost nothing.
+    private string? CheckUnplannedJobs(StudyPlan plan)
+    {
+        var used = study.CountUnplanned();
+        if (used < plan.UnplannedJobs)
+            return null;
+        return "The job is no planned run. It needs the data officer's approval, or an amendment that raises "
+            + $"privacy.unplanned-jobs above {used}.";
+    }
+
+    // Empty if the study does not explore at all. Null if the job can be an exploring one.
+    private string? ExplainWhyNotExploring(StudyPlan plan)
+    {
+        if (plan.Explore.Jobs == 0)
+            return "";
+        if (_job.RunsScript)
+            return " Exploring does not cover scripts.";
+        if (_job.Limits.CanHoldRows)
+            return " Exploring does not cover training by gradient steps.";
+        if (!_job.NeedsAll)
+            return " Exploring does not cover sums that may lack a hospital.";
+        if (_job.Limits.ShowsHospitals && !plan.ListsHospital())
+            return " It shows figures of single hospitals, and the study's columns do not list hospital.";
+        var analysis = _job.Job.Settings.Analysis;
+        return plan.Explore.Analyses.Contains(analysis) ? null : $" The study does not explore with {analysis}.";
+    }
+
+    private IEnumerable<StudyJob> ListPlanned(SignedStudy version) => reader.ReadPlanned(version).Known
+        .Where(job => !study.Approval!.UnknownJobs.Contains(job.ShortName));
+
+    // A planned job runs once on the same data. A renewal or another set of hospitals gives it other data.
+    private bool IsPlannedIn(SignedStudy version)
+    {
+        var first = entry.Signed.Job.FirstRun.Hash;
+        if (!ListPlanned(version).Any(planned => planned.Hash == first && (_job.NeedsAll || !planned.NeedsAll)))
+            return false;
+        var runs = study.Jobs.Where(other => other != entry && other.Begun is { IsPlanned: true })
+            .Where(other => other.Signed.Job.FirstRun.Hash == first && HasSameHospitals(other)).ToList();
+        if (entry.Begun is { } begun)
+            return begun.IsPlanned;
+        // A partner can sign any number of renewals, and each repeat would show the job's duration again.
+        if (_job.HasNoise)
+            return runs.Count == 0;
+        return runs.TrueForAll(run => run.Begun!.Renewals < Renewals);
+    }
+
+    private bool HasSameHospitals(JobEntry other) =>
+        study.FindVersion(other.Signed.Study)!.Plan.Hospitals.SequenceEqual(Version.Plan.Hospitals);
+
+    // A job that has run counts even if an amendment has removed it.
+    private bool CanPay(SignedStudy version)
+    {
+        var planned = reader.ReadPlanned(version);
+        var others = study.ListNoisyJobs(reader).Append(_job).Where(job => !planned.Contains(job)).ToList();
+        return others.Count == 0 || StudyReader.CanPay(version.Plan, planned.Known, others);
+    }
+}

@@ -1,0 +1,268 @@
+using System.Collections.Immutable;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using static FedActors.Protocol.Messages.StudyProtocol;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>
+/// Decides whether a hospital answers a job: invariant 10. A researcher who is a member now has signed the job. The job
+/// lies within a study that the officer has approved. The policy allows the study's access level, with this job. And
+/// <see cref="JobApprovalStatus"/> finds nothing against the job. The judge sees no patient, so its answers may leave
+/// the hospital. The policy and the ledger then check each round as well.
+/// </summary>
+public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, HospitalFacts site)
+{
+    /// <summary>The answer about a study or a job, by its hash.</summary>
+    public RequestVerdict Judge(Digest request)
+    {
+        if (studyLog.Damage is not null)
+            return new RequestVerdict(request, Verdict.Pending,
+                "This hospital cannot read its decisions, so it releases nothing.", HospitalFaults.StudyLogUnusable);
+        if (studyLog.FindStudy(request) is { } study)
+            return JudgeVersion(study, study.FindVersion(request)!);
+        // The hub may have the same job with the signature of a newer key.
+        if (studyLog.FindJob(request) is { } job && job.Signed.HasValidSignature(site.Roster))
+            return JudgeJob(job);
+        return new RequestVerdict(request, Verdict.Unknown,
+            "This hospital has no such request from a current researcher.", JobFaults.SignerUnknown);
+    }
+
+    /// <summary>The answer about a job that is about to read patients.</summary>
+    /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
+    public RequestVerdict Judge(string name, Digest plan)
+    {
+        var job = studyLog.FindJob(name);
+        var answer = Judge(job?.Hash ?? default);
+        if (answer.Verdict == Verdict.Approved && job!.Begun is { } begun && begun.Plan != plan)
+            return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
+        return answer;
+    }
+
+    /// <summary>Whether the people of a job's study may get its result. This does not need the job's author.</summary>
+    public RequestVerdict JudgeRelease(string name)
+    {
+        if (studyLog.Damage is not null || studyLog.FindJob(name) is not { } job)
+            return Judge(default);
+        var answer = JudgeStudy(studyLog.GetStudy(job));
+        return answer.Verdict == Verdict.Approved ? JudgePolicyFile(job) ?? answer : answer;
+    }
+
+    /// <summary>The authorization of a job that <see cref="Judge(Digest)"/> has approved.</summary>
+    public JobAuthorization GrantPermit(JobEntry job)
+    {
+        var study = studyLog.GetStudy(job);
+        return new JobAuthorization(study.FindVersion(job.Signed.Study)!, job.Signed, study.Approval!.Snapshot)
+        {
+            SnapshotName = study.Snapshot,
+            Readers = study.Readers,
+        };
+    }
+
+    /// <summary>The event that begins an approved job.</summary>
+    /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
+    public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
+    {
+        var status = FindStatus(job);
+        return new StudyEvent.JobBegun(site.Now, job.Name, plan, GrantPermit(job).Snapshot)
+        {
+            IsPlanned = status.IsPlanned,
+            IsAllowance = status.UsesAllowance,
+            Renewals = status.Renewals,
+        };
+    }
+
+    private JobApprovalStatus FindStatus(JobEntry job) => new(reader, studyLog.GetStudy(job), job, site.Roster);
+
+    private StudyJob Read(JobEntry job) => studyLog.GetStudy(job).Read(job, reader);
+
+    private static ImmutableArray<Digest> ListReaders(StudyEntry study)
+    {
+        if (!study.WasApproved)
+            return [];
+        return [.. study.Keys.Where(key => study.Readers.Contains(key.Name)).Select(key => key.Key)];
+    }
+
+    // A version beyond the one in force has its own answer.
+    private RequestVerdict JudgeVersion(StudyEntry study, SignedStudy version)
+    {
+        var answer = JudgeStudy(study);
+        answer = answer with { Request = version.Hash, Readers = ListReaders(study) };
+        if (answer.Verdict != Verdict.Approved || version.Plan.Version <= study.Plan.Version)
+            return answer;
+        var stays = $"Version {study.Plan.Version} stays approved.";
+        if (CheckAccess(study, version) is { } beyond)
+            return answer with
+            {
+                Verdict = Verdict.Refused,
+                Reason = $"{beyond.What} {stays} {beyond.Fix}",
+                Number = beyond.Number,
+            };
+        return study.RefusedAmendment is { Reason: var reason }
+            ? answer with
+            {
+                Verdict = Verdict.Refused,
+                Reason = $"The data officer has refused the amendment. {stays} {reason}",
+                Number = StudyFaults.ApprovalRefused,
+            }
+            : answer with
+            {
+                Verdict = Verdict.Pending,
+                Reason = $"The amendment waits for the data officer. {stays}",
+                Number = JobFaults.ApprovalPending,
+            };
+    }
+
+    // A faulty policy file stops every job, but it refuses none: the officer may be raising the level just now.
+    private Fault? CheckAccess(StudyEntry study, SignedStudy version, params IEnumerable<StudyJob> more) =>
+        site.PolicyFault is null
+            ? site.Limits?.CheckAccess(version.Plan, study.ListCounted(version, reader).Concat(more))
+            : null;
+
+    private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
+
+    private RequestVerdict JudgeStudy(StudyEntry study)
+    {
+        var hash = study.Signed.Hash;
+        var verdict = study.FindVerdict(site.Now);
+        if (verdict is Verdict.Approved or Verdict.Pending && CheckAccess(study, study.Signed) is { } beyond)
+            return new RequestVerdict(hash, Verdict.Refused, $"{beyond.What} {beyond.Fix}", beyond.Number);
+        var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
+        return verdict switch
+        {
+            Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys =>
+                new RequestVerdict(hash, Verdict.Pending,
+                $"The study waits for the data officer, because of a new key of {NameOwners(keys)}.",
+                JobFaults.ApprovalPending),
+            Verdict.Approved => new RequestVerdict(hash, verdict),
+            Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored =>
+                new RequestVerdict(hash, verdict,
+                $"This hospital {studyLog.Restore!.Describe()}. Its data officer must approve the study again.",
+                JobFaults.ApprovalPending),
+            Verdict.Pending =>
+                new RequestVerdict(hash, verdict, "The study waits for the data officer.", JobFaults.ApprovalPending),
+            Verdict.Refused =>
+                new RequestVerdict(
+                    hash, verdict, $"The data officer has refused the study. {reason}", StudyFaults.ApprovalRefused),
+            Verdict.Withdrawn =>
+                new RequestVerdict(
+                    hash, verdict, $"The hospital has left the study. {reason}", StudyFaults.ApprovalRefused),
+            _ => new RequestVerdict(hash, verdict, study.DescribeEnd(), StudyFaults.StudyEnded),
+        };
+    }
+
+    private RequestVerdict JudgeJob(JobEntry job)
+    {
+        var study = studyLog.GetStudy(job);
+        if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
+            return unapproved with { Request = job.Hash };
+        if (job.Decision is { IsApproved: false } refusal)
+            return Refuse(job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
+        if (study.IsOutdated(job))
+            return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
+                + "replaced. Run a planned job without noise again, and give any other job a new name.");
+        if (JudgeRestore(job, study) is { } concern)
+            return concern;
+        if (JudgePolicyFile(job) is { } unusable)
+            return unusable;
+        try
+        {
+            return JudgeRevision(job) ?? JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStatus(job, study)
+                ?? JudgeSource(job) ?? JudgeNetwork(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
+        }
+        // A newer version may refuse a job that an older one has accepted.
+        catch (FaultException e)
+        {
+            return Refuse(job, e.Faults[0].Number, e.Faults[0].What);
+        }
+    }
+
+    private RequestVerdict? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
+        ? null
+        : Wait(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+
+    private RequestVerdict? JudgeRevision(JobEntry job) =>
+        Read(job).Run.CheckRevision() is { } other ? Refuse(job, other.Number, $"{other.What} {other.Fix}") : null;
+
+    // The hub schedules by the outline, and shows it to operators.
+    private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == Read(job).Run.Outline
+        ? null
+        : Refuse(job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
+            + "the version of FedActors that this hospital has.");
+
+    // Otherwise a job could run the network of another study, by naming its hash.
+    private RequestVerdict? JudgeNetwork(JobEntry job) =>
+        Read(job).Limits.RunsNetwork && job.Signed.Job.Terms.FindFile(AttachedFile.Network) is null
+            ? Refuse(job, JobFaults.CannotRunNetwork, "The job does not bring the file of its network.")
+            : null;
+
+    private RequestVerdict? JudgeRestore(JobEntry job, StudyEntry study)
+    {
+        if (job.IsInBackup)
+            return Refuse(job, StudyFaults.JobRunsOnce, "The job is done. Give a new job another name.");
+        if (studyLog.FindUnreconciled(site.LedgerReconciledAt) is { } unreconciled)
+            return Wait(job, unreconciled.Number, unreconciled.What);
+        if (study.NeedsNewApproval(job))
+            return Wait(job, JobFaults.ApprovalPending,
+                $"This hospital {studyLog.Restore!.Describe()}, so each job of this study waits for the data officer.");
+        return null;
+    }
+
+    private RequestVerdict? JudgeNoise(JobEntry job, StudyEntry study)
+    {
+        if (!Read(job).HasNoise)
+            return JudgeAccess(job, study);
+        if (site.Scope is not null && site.Scope != studyLog.Scope?.Scope)
+            return Wait(job, HospitalFaults.ScopeChanged,
+                "This hospital has a new privacy ledger, and its data officer has not recorded why.");
+        // All jobs get the same words. The cause stays at the hospital.
+        if (!studyLog.Incidents.Stopping.IsEmpty)
+            return Wait(job, HospitalFaults.IncidentOpen,
+                "This hospital has stopped its jobs with noise until its data officer has seen an incident.");
+        if (study.NeedsCount(site.NominalPatients))
+            return Wait(job, HospitalFaults.NominalPatientsFarOff,
+                "This hospital has changed its nominal-patients. Its data officer must approve the study again.");
+        return null;
+    }
+
+    private RequestVerdict? JudgeAccess(JobEntry job, StudyEntry study) =>
+        CheckAccess(study, study.Signed, Read(job)) is { } beyond
+            ? Refuse(job, beyond.Number, $"{beyond.What} {beyond.Fix}")
+            : null;
+
+    private RequestVerdict? JudgeStatus(JobEntry job, StudyEntry study)
+    {
+        var status = FindStatus(job);
+        var excess = status.FindExcess();
+        var objection = excess is null ? status.FindRefusal() : null;
+        var fitsBudget = excess is not null || status.FitsBudget();
+        if (excess is null && objection is null && fitsBudget)
+            return null;
+        if (status.AwaitsAmendment)
+            return Wait(job, JobFaults.ApprovalPending,
+                $"The job waits until the data officer has approved version {study.Newest.Plan.Version} of the study.");
+        if (excess is not null)
+            return Refuse(job, excess.Number, $"{excess.What} {study.RefusedAmendment?.Reason}");
+        if (!fitsBudget)
+            return Refuse(job, JobFaults.StudyBudgetSpent,
+                $"With its planned and earlier jobs, the study would exceed its budget of {study.Newest.Plan.Budget}.");
+        var refusal = study.RefusedAmendment is { } refused
+            ? $" The data officer has refused version {refused.Version}. {refused.Reason}"
+            : "";
+        return Wait(job, JobFaults.ApprovalPending, objection + refusal);
+    }
+
+    private RequestVerdict? JudgeSource(JobEntry job) => FindStatus(job).FindUnseenSource() is { } source
+        ? Wait(job, JobFaults.ApprovalPending,
+            $"The job has no noise, and its model comes from job {source}. The data officer must approve {source} too.")
+        : null;
+
+    private static RequestVerdict Wait(JobEntry job, FaultNumber number, string reason) =>
+        new(job.Hash, Verdict.Pending, reason, number);
+
+    private static RequestVerdict Refuse(JobEntry job, FaultNumber number, string reason) =>
+        new(job.Hash, Verdict.Refused, reason.TrimEnd(), number);
+}

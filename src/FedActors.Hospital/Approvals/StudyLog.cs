@@ -1,0 +1,191 @@
+using System.Collections.Immutable;
+using FedActors.Core.Privacy;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>A hospital's studies, jobs and decisions. Immutable. The same events give the same study log.</summary>
+public sealed record StudyLog
+{
+    public static StudyLog Empty { get; } = new();
+
+    /// <summary>Why the study log cannot be read; null if it can. A missing entry could be a withdrawal. So the
+    /// hospital then releases nothing.</summary>
+    public Fault? Damage { get; init; }
+
+    /// <summary>Null if the hospital has never had a ledger.</summary>
+    public StudyEvent.ScopeRecorded? Scope { get; private init; }
+
+    /// <summary>The last restore, from a backup or from an old copy; null if there was none.</summary>
+    public StudyEvent.Restored? Restore { get; private init; }
+
+    /// <summary>The number of the decisions that name an officer.</summary>
+    public long Decisions { get; private init; }
+
+    /// <summary>Each policy and list of opt-outs that the node has noticed, oldest first.</summary>
+    public ImmutableList<StudyEvent.RulesNoted> Rules { get; private init; } = [];
+
+    /// <summary>The hashes of the ledger's reconciliations that the study log has noted.</summary>
+    public ImmutableHashSet<Digest> Reconciliations { get; private init; } = [];
+
+    /// <summary>The failures of jobs with differential privacy, in all studies.</summary>
+    public IncidentLog Incidents { get; private init; } = IncidentLog.Empty;
+
+    /// <summary>The requests that have exceeded the limit on reading, by their hash.</summary>
+    public ImmutableDictionary<Digest, StudyEvent.RequestTooCostly> TooCostly { get; private init; } = [];
+
+    /// <summary>In the order of their arrival.</summary>
+    public IEnumerable<StudyEntry> Studies => ByName.Values.OrderBy(study => study.ReceivedAt);
+
+    private ImmutableSortedDictionary<string, StudyEntry> ByName { get; init; } =
+        ImmutableSortedDictionary.Create<string, StudyEntry>(StringComparer.Ordinal);
+
+    // The name of each version of a study, and of each job.
+    private ImmutableDictionary<Digest, string> Names { get; init; } = [];
+
+    private ImmutableList<StudyEvent.Restored> Restores { get; init; } = [];
+
+    public StudyEntry? FindStudy(string name) => ByName.GetValueOrDefault(name);
+
+    public StudyEntry? FindStudy(Digest hash) => Names.TryGetValue(hash, out var name) ? FindStudy(name) : null;
+
+    /// <param name="name">STUDY.JOB.</param>
+    public JobEntry? FindJob(string name) => FindStudy(name.Split('.')[0])?.Jobs.Find(job => job.Name == name);
+
+    public JobEntry? FindJob(Digest hash) => Names.TryGetValue(hash, out var name) ? FindJob(name) : null;
+
+    public StudyEntry GetStudy(JobEntry job) => FindStudy(job.Signed.Study)!;
+
+    /// <summary>FA-8404 if nobody has reconciled the ledger since a restore; else null.</summary>
+    /// <param name="reconciledAt">As <see cref="PrivacyLedger.ReconciledAt"/>; -1 without a ledger.</param>
+    public Fault? FindUnreconciled(long reconciledAt)
+    {
+        if (Restore?.LedgerRecord is not { } record || reconciledAt > record)
+            return null;
+        return new Fault(HospitalFaults.LedgerNotReconciled,
+            "This hospital was restored from a backup. It releases nothing until its privacy ledger is reconciled.",
+            "node.hospital.privacy.ledger",
+            $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/backup.md.");
+    }
+
+    /// <summary>FA-8140 while a study waits for the officer because of an old copy of the disk; else null.</summary>
+    public Fault? FindOldCopy(DateTimeOffset now)
+    {
+        if (Restore is not { Loss: { } loss })
+            return null;
+        // A study that is newer than the copy arrives again, and looks new.
+        var waiting = Studies.Where(study => study.FindVerdict(now) == Verdict.Pending).Where(study =>
+            Decisions == loss.Decisions || loss.HadLeft(study) && study.Decisions.IsEmpty
+            || study.Decisions.LastOrDefault() is StudyEvent.Restored);
+        return waiting.Any() ? DescribeOldCopy(loss) : null;
+    }
+
+    /// <summary>FA-8140 for this loss.</summary>
+    public Fault DescribeOldCopy(RollbackLoss loss)
+    {
+        var left = Studies.Where(study => loss.HadLeft(study) && study.Decisions.LastOrDefault()
+            is not StudyEvent.StudyRefused).Select(study => study.Plan.Name).ToList();
+        var names = left.Count == 0 ? "" : $" The hospital had refused or left: {string.Join(", ", left)}.";
+        return new Fault(HospitalFaults.OldCopy,
+            $"This node has started from an old copy of its disk, so no earlier approval counts. {loss.Describe()}"
+                + names,
+            "node.data",
+            "Put back the current policy and list of opt-outs. The data officer then approves or leaves each study "
+                + "again. See 'A virtual machine is restored' in docs/operator.md.");
+    }
+
+    /// <summary>Whether a restore has already told the officer that this head is lost.</summary>
+    public bool Excuses(RecordHead head) =>
+        Restores.Exists(restore => head.Generation < restore.Generation && restore.Loss?.Covers(head) != false);
+
+    /// <summary>The generation of the next restore. It follows the clock, because a backup does not know the later
+    /// restores. A wrong clock costs at most one further restore.</summary>
+    /// <param name="lost">The highest generation that a witness has shown.</param>
+    public long ChooseGeneration(DateTimeOffset now, long lost = 0) =>
+        Math.Max(now.ToUnixTimeMilliseconds(), Math.Max(lost, Restore?.Generation ?? 0) + 1);
+
+    /// <summary>As <see cref="RecordHead.Left"/>.</summary>
+    public ImmutableArray<Digest> ListLeft() =>
+    [
+        .. Studies.Where(study => study.Decisions.LastOrDefault() is StudyEvent.StudyRefused)
+            .OrderBy(study => study.Decisions[^1].At).TakeLast(RecordHead.MaxLeft)
+            .Select(study => study.Versions[0].Study.Hash),
+    ];
+
+    /// <exception cref="InvalidOperationException">The study log cannot follow this event.</exception>
+    public StudyLog Apply(StudyEvent @event)
+    {
+        var next = Follow(@event);
+        return DecisionLogEntry.Find(@event, this) is { Officer.Length: > 0 }
+            ? next with { Decisions = Decisions + 1 }
+            : next;
+    }
+
+    private StudyLog Follow(StudyEvent @event) => @event switch
+    {
+        StudyEvent.StudyReceived e when IsNewer(e.Study.Plan) => Add(e),
+        StudyEvent.JobReceived e when FindJob(e.Name) is { } job && job.Hash == e.Job.Hash =>
+            Replace(job, job with { Signed = e.Job }),
+        StudyEvent.JobReceived e when FindJob(e.Name) is null && FindStudy(e.Job.Study) is { } study =>
+            Add(study, new JobEntry(e.Name, e.Job, e.At) { Cost = e.Cost }),
+        StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study => Put(study.Approve(e)),
+        StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study => Put(study.Refuse(e)),
+        StudyEvent.AmendmentRefused e when FindStudy(e.Study) is { } study =>
+            Put(study with { RefusedAmendments = study.RefusedAmendments.Add(e) }),
+        StudyEvent.ResultHeld e when FindJob(e.Job) is { } job =>
+            Replace(job, job with { Held = e, UnreadResults = job.UnreadResults + 1 }),
+        StudyEvent.ResultAccepted e when FindJob(e.Job) is { } job =>
+            Replace(job, job with { Accepted = e, UnreadResults = 0 }),
+        StudyEvent.SnapshotDeleted e when FindStudy(e.Study) is { } study =>
+            Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
+        StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),
+        StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job =>
+            Replace(job, job with { Begun = e, VersionAtBegin = GetStudy(job).Newest.Plan.Version }),
+        _ => FollowNode(@event),
+    };
+
+    // The events that belong to no single study.
+    private StudyLog FollowNode(StudyEvent @event) => @event switch
+    {
+        StudyEvent.ReadingFailed e => this with { Incidents = Incidents.Add(e) },
+        StudyEvent.IncidentAcknowledged e when Incidents.Find(e.Incident) is { } incident =>
+            this with { Incidents = Incidents.Acknowledge(incident, e) },
+        // The ledger of other patients owes nothing to a backup.
+        StudyEvent.ScopeRecorded e when Restore is not null && e.Officer.Length > 0 =>
+            this with { Scope = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
+        StudyEvent.ScopeRecorded e => this with { Scope = e },
+        StudyEvent.RequestTooCostly e => this with { TooCostly = TooCostly.SetItem(e.Request, e) },
+        StudyEvent.RulesNoted e => this with { Rules = Rules.Add(e) },
+        StudyEvent.LedgerReconciled e => this with { Reconciliations = Reconciliations.Add(e.Record) },
+        StudyEvent.Restored e => Studies.Aggregate(
+            this with { Restore = e, Restores = Restores.Add(e) }, (studyLog, study) => studyLog.Put(study.Restore(e))),
+        _ => throw new InvalidOperationException($"The study log cannot follow a {@event.GetType().Name}."),
+    };
+
+    private long? KeepDebt(StudyEvent.ScopeRecorded recorded) =>
+        recorded.Scope == Scope?.Scope ? Restore!.LedgerRecord : null;
+
+    private StudyLog Put(StudyEntry study) => this with { ByName = ByName.SetItem(study.Plan.Name, study) };
+
+    private bool IsNewer(StudyPlan plan) => plan.Version > (FindStudy(plan.Name)?.Newest.Plan.Version ?? 0);
+
+    private StudyLog Add(StudyEvent.StudyReceived received)
+    {
+        var name = received.Study.Plan.Name;
+        var study = FindStudy(name) ?? new StudyEntry(received.Study, received.At, received.Hospital);
+        return Put(study.Receive(received)) with { Names = Names.Add(received.Study.Hash, name) };
+    }
+
+    private StudyLog Add(StudyEntry study, JobEntry job) =>
+        Put(study with { Jobs = study.Jobs.Add(job) }) with { Names = Names.Add(job.Hash, job.Name) };
+
+    private StudyLog Replace(JobEntry job, JobEntry changed)
+    {
+        var study = GetStudy(job);
+        return Put(study with { Jobs = study.Jobs.Replace(job, changed) });
+    }
+}

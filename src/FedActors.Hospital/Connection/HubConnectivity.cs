@@ -1,0 +1,68 @@
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Commands;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
+
+namespace FedActors.Hospital.Connection;
+
+/// <summary>Decides whether a hospital is in contact with its hub, for <c>/readyz</c>, the console and the doctor. The
+/// doctor is another process, so the node keeps the facts in two empty files.</summary>
+/// <param name="folder">The hospital's data folder.</param>
+public sealed class HubConnectivity(string folder)
+{
+    /// <summary>The file whose time of change says when the hub last answered.</summary>
+    public const string HeardMark = "hub-heard";
+
+    /// <summary>A hub that is silent for longer counts as unreachable.</summary>
+    public static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
+
+    private readonly string _heard = Path.Combine(folder, HeardMark);
+    private readonly string _lost = Path.Combine(folder, "hub-lost");
+    private volatile Fault? _problem;
+
+    /// <summary>When the hub was last heard; null if it never was.</summary>
+    public DateTimeOffset? HeardAt => File.Exists(_heard) ? File.GetLastWriteTimeUtc(_heard) : null;
+
+    /// <summary>Why the hospital is out of contact; null if it is in contact.</summary>
+    public Fault? FindFault(DateTimeOffset now)
+    {
+        if (HeardAt is not { } heard)
+            return Explain("The node has not reached the hub yet.");
+        if (now - heard > MaxSilence)
+            return Explain($"The last contact with the hub was {TimeText.Ago(heard, now)}.");
+        return _problem is not null || File.Exists(_lost) ? Explain("The node cannot reach the hub's leader.") : null;
+    }
+
+    /// <summary>Notes that the hub has answered.</summary>
+    public void MarkHeard(DateTimeOffset at) => TryWrite(() =>
+    {
+        PrivateFile.Make(_heard);
+        File.SetLastWriteTimeUtc(_heard, at.UtcDateTime);
+    });
+
+    /// <summary>Notes the <see cref="ConnectionMachine.Problem"/>.</summary>
+    public void MarkProblem(Fault? problem)
+    {
+        _problem = problem;
+        if (problem is not null)
+            TryWrite(() => PrivateFile.Make(_lost));
+        else if (File.Exists(_lost))
+            TryWrite(() => File.Delete(_lost));
+    }
+
+    private static void TryWrite(Action write)
+    {
+        try
+        {
+            write();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The old time of the last contact then says that something is wrong.
+        }
+    }
+
+    private Fault Explain(string what) => _problem is { } cause
+        ? cause with { What = $"{what} {cause.What}" }
+        : new Fault(RuntimeFaults.HubUnreachable, what, "", "The node keeps trying. Read its log.");
+}

@@ -1,0 +1,55 @@
+using System.Text;
+using System.Text.Json;
+using FedActors.Core.Results;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Storage;
+
+namespace FedActors.Hospital.Records;
+
+/// <summary>The results that a hospital has signed or holds, for its own people: <c>results/STUDY.JOB.json</c>. If a
+/// sum has ended a job, a text file says why.</summary>
+/// <param name="data">The node's data folder.</param>
+public sealed class ResultStore(string data)
+{
+    private readonly string _folder = Path.Combine(data, "results");
+
+    /// <param name="job">The name of an approved job, so it is a plain name.</param>
+    /// <exception cref="IOException">The folder cannot be written.</exception>
+    public void Keep(string job, JobOutcome outcome)
+    {
+        PrivateFile.MakeFolder(_folder);
+        if (outcome.Fault is { } fault)
+            PrivateFile.WriteAllBytes(NameFailure(job), Encoding.UTF8.GetBytes($"{fault}"), isFlushed: true);
+        if (outcome.Result is { } result)
+            PrivateFile.WriteAllBytes(Locate(job), result, isFlushed: true);
+    }
+
+    /// <summary>Why a sum has ended the job; null if none has.</summary>
+    public string? FindFailure(string job) => File.Exists(NameFailure(job)) ? File.ReadAllText(NameFailure(job)) : null;
+
+    /// <summary>Names what an officer sees of the job, as <see cref="ResultClaim.Result"/> does; null if there is
+    /// nothing.</summary>
+    public Digest? Identify(string job) => ((string[])[Locate(job), NameFailure(job)]).Where(File.Exists)
+        .Select(Digest? (file) => Digest.Of(File.ReadAllBytes(file))).FirstOrDefault();
+
+    public bool Holds(string job) => File.Exists(Locate(job));
+
+    /// <summary>Null if the job has no result here, or if the file cannot be read.</summary>
+    public JobResult? Find(string job)
+    {
+        try
+        {
+            return JobResult.Parse(File.ReadAllBytes(Locate(job)));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The path of the result.</summary>
+    public string Locate(string job) => Path.Combine(_folder, $"{job}.json");
+
+    private string NameFailure(string job) => Path.Combine(_folder, $"{job}.txt");
+}

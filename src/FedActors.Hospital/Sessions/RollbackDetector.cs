@@ -1,0 +1,218 @@
+using System.Collections.Immutable;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Releases;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.Messages.WitnessProtocol;
+
+namespace FedActors.Hospital.Sessions;
+
+/// <summary>
+/// Invariant 7 at a hospital: an old disk undoes nothing. The keeper signs the heads of the study log and of the
+/// release record, and compares the records with each head that a witness shows. If they lack one, it marks the node as
+/// restored, which ends all approvals. It also remembers the other hospitals' heads. One keeper serves one start of the
+/// node. It waits for the disk, so only the agent's workers call its methods. Thread-safe.
+/// </summary>
+/// <param name="site">It has studies and a release record.</param>
+/// <param name="remembered">The other hospitals' heads, as <see cref="Save"/> got them last.</param>
+public sealed class RollbackDetector(
+    HospitalSite site, IHashChain studyLog, IHashChain releases, ImmutableArray<RecordHead> remembered,
+    Action<Effect.Log> log)
+{
+    /// <summary>Agent → worker. Calls <see cref="Exchange"/>.</summary>
+    public sealed record Turn(HeadsShown? Shown);
+
+    /// <summary>Worker → agent.</summary>
+    public sealed record Exchanged(HeadsRemembered Answer);
+
+    private readonly Lock _gate = new();
+    private readonly Digest _run = DrawRun(site);
+    private readonly List<RecordHead> _unchecked = [];                          // until the records can be used
+    private RecordWitness _others = RecordWitness.Empty.Remember(remembered);
+    private RecordWitness _atHub = RecordWitness.Empty;
+    private RecordHead? _signed;
+    private RecordHead? _announced;
+    private RecordHead? _lastGap;
+    private bool _isUnsaved;
+    private volatile bool _hasHeard;
+    private volatile Fault? _problem;
+
+    /// <summary>Stores the other hospitals' heads. It returns false if it cannot.</summary>
+    public Func<ImmutableArray<RecordHead>, bool> Save { get; init; } = _ => true;
+
+    /// <summary>Hears how many entries of the study log the hub has stored.</summary>
+    public Action<long> OnWitnessed { get; init; } = _ => { };
+
+    /// <summary>Whether the hub has shown all heads since this start.</summary>
+    public bool HasHeard => _hasHeard;
+
+    /// <summary>Why the records cannot be compared or marked; null if they can. Nothing leaves meanwhile.</summary>
+    public Fault? Problem => _problem;
+
+    private IStoredStudyLog StudyLog => site.Studies!.StudyLog;
+
+    private DateTimeOffset Now => site.Studies!.Clock.GetUtcNow();
+
+    /// <summary>Takes the hub's heads, and gives the answer. It never throws because of the disk.</summary>
+    /// <param name="shown">Null to announce the newest head unasked.</param>
+    public Exchanged Exchange(HeadsShown? shown)
+    {
+        using var turn = _gate.EnterScope();
+        if (shown is not null)
+        {
+            Take(shown.Heads);
+            _atHub = RecordWitness.Empty.Remember(shown.Heads.Take(RecordWitness.MaxHeads));
+        }
+        var own = TrySign();
+        _hasHeard |= shown?.Complete == _run;
+        if (own is not null && _atHub.Of(site.Hospital).Exists(head => head.StudyLog == own.StudyLog))
+            OnWitnessed(own.StudyLog.Entries);
+        // A job adds releases in each round. If each answer named them, the hub would show the new head to the other
+        // hospitals, and these would answer with theirs, without end. So an answer repeats the last own head,
+        // unless the study log has changed, or the hospital announces its head unasked.
+        if (shown is null || own?.StudyLog != _announced?.StudyLog)
+            _announced = own;
+        var heads = _others.ListAll().Where(_atHub.Lacks).Prepend(_announced).OfType<RecordHead>();
+        var waiting = _hasHeard ? default : _run;
+        return new Exchanged(new HeadsRemembered(site.Hospital, waiting, [.. heads.Take(RecordWitness.MaxHeads)]));
+    }
+
+    /// <summary>Takes the heads in the envelopes of a key generation, before that key generation serves any
+    /// sum.</summary>
+    /// <inheritdoc cref="RequireCompared" path="/exception"/>
+    public RecordHead Receive(ImmutableArray<KeyEnvelope> envelopes)
+    {
+        using var turn = _gate.EnterScope();
+        foreach (var envelope in envelopes)
+            Take(envelope.Heads.Take(RecordWitness.MaxRuns + 1));
+        return Sign();
+    }
+
+    /// <summary>The heads for the envelope to one member of a key generation.</summary>
+    /// <param name="own">As <see cref="Sign"/> has returned it.</param>
+    /// <param name="members">Sorted.</param>
+    public ImmutableArray<RecordHead> Testify(RecordHead own, HospitalId receiver, ImmutableArray<HospitalId> members)
+    {
+        using var turn = _gate.EnterScope();
+        var theirs = LedgerWitness.Watched(site.Hospital, members).Contains(receiver) ? _others.Of(receiver) : [];
+        return LedgerWitness.Watched(receiver, members).Contains(site.Hospital) ? [own, .. theirs] : [.. theirs];
+    }
+
+    /// <summary>Compares the records with the heads that a fault of the disk has left unchecked.</summary>
+    /// <returns>The newest head; null before the first.</returns>
+    /// <exception cref="FaultException">The records cannot be read, or the restore cannot be written.</exception>
+    public RecordHead? RequireCompared()
+    {
+        using var turn = _gate.EnterScope();
+        return _unchecked.Count > 0 ? Sign() : _signed;
+    }
+
+    /// <summary>The head of the records as they are now.</summary>
+    /// <inheritdoc cref="RequireCompared" path="/exception"/>
+    public RecordHead Sign()
+    {
+        using var turn = _gate.EnterScope();
+        try
+        {
+            var head = CompareAndSign();
+            _problem = null;
+            return head;
+        }
+        catch (FaultException e)
+        {
+            if (_problem?.Number != e.Faults[0].Number)
+                log(new Effect.Log(Severity.Error,
+                    "Nothing leaves until the records can be compared with their witnesses: {Fault}", [e.Faults[0]]));
+            _problem = e.Faults[0];
+            throw;
+        }
+    }
+
+    private static Digest DrawRun(HospitalSite site)
+    {
+        Span<byte> bytes = stackalloc byte[Digest.Size];
+        site.Security.Random.Fill(bytes);
+        return new Digest(bytes);
+    }
+
+    private RecordHead? TrySign()
+    {
+        try
+        {
+            return Sign();
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    // A former key may be stolen. So only the present key's heads count, or a thief could end all approvals.
+    private void Take(IEnumerable<RecordHead> heads)
+    {
+        var all = heads.Take(RecordWitness.MaxHeads).ToLookup(head => head.Hospital == site.Hospital);
+        foreach (var head in all[true].Where(head => !_unchecked.Exists(head.HasSameEnds)))
+        {
+            if (_unchecked.Count < RecordWitness.MaxHeads && head.IsSignedBy(site.Security.Key.Public))
+                _unchecked.Add(head);
+        }
+
+        var news = _others.NewsIn(all[false], site.Renewed().Security.Roster);
+        _others = _others.Remember(news);
+        if (_isUnsaved || !news.IsEmpty)
+            _isUnsaved = !Save(_others.ListAll());
+    }
+
+    // Files can also be replaced under a running node. So the last head of this run is always among the witnesses'.
+    private RecordHead CompareAndSign()
+    {
+        var decided = studyLog.ReadLinks();
+        var released = releases.ReadLinks();
+        var state = StudyLog.Read();
+        var lost = _unchecked.Append(_signed).OfType<RecordHead>()
+            .Where(head => !head.StudyLog.IsIn(decided) || !head.Releases.IsIn(released))
+            .Where(head => !state.Excuses(head)).MaxBy(head => head.Rank());
+        if (lost is not null)
+        {
+            MarkRestored(lost, state, released.Count);
+            return CompareAndSign();
+        }
+
+        _unchecked.Clear();
+        var head = new RecordHead(
+            site.Hospital, _run, state.Restore?.Generation ?? 0, Now, ChainHead.Of(decided), ChainHead.Of(released))
+        {
+            Decisions = state.Decisions,
+            RulesAt = state.Rules.LastOrDefault()?.At ?? default,
+            Left = state.ListLeft(),
+        };
+        if (_signed?.HasSameEnds(head) != true)
+            _signed = head.SignedBy(site.Security.Key);
+        return _signed!;
+    }
+
+    // The gap comes first. After a crash between the two writes, the study log still lacks its excuse.
+    private void MarkRestored(RecordHead lost, StudyLog state, int releasedEntries)
+    {
+        var lacksRules = lost.RulesAt != default && !state.Rules.Exists(rules => rules.At == lost.RulesAt);
+        var loss = new RollbackLoss(lost, state.Decisions, releasedEntries, lacksRules);
+        if (!ReferenceEquals(_lastGap, lost))
+            site.Releases!.Append(ReleaseEntry.DescribeGap(loss.Describe()));
+        _lastGap = lost;
+        StudyLog.Write(current =>
+        {
+            var jobs = current.Studies.SelectMany(study => study.Jobs).Select(job => job.Name);
+            var finished = jobs.Where(job => site.Store.Read(job, JobFileKind.Result) is not null);
+            // The ledger has its own witnesses. Only a debt from an earlier restore stays.
+            return new StudyEvent.Restored(Now, BackupAt: null, current.Restore?.LedgerRecord, [.. finished])
+            {
+                Generation = current.ChooseGeneration(Now, lost.Generation),
+                Loss = loss,
+            };
+        });
+        log(new Effect.Log(Severity.Error, "{Fault}", [StudyLog.Read().DescribeOldCopy(loss)]));
+        site.Studies!.OnEnded();
+    }
+}

@@ -1,0 +1,283 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Releases;
+using FedActors.Protocol.Exchanges;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.Sessions;
+
+/// <summary>One job's keys at a hospital: the job keys of its key file, the current key generation, and the open
+/// attempt. See SecureAggregation.md.</summary>
+public sealed class SecureAggregationClient : ISumProtection
+{
+    private JobKeys? _keys;
+
+    // The hospitals whose newest Hello says that they review no result. The key file holds them too.
+    private ImmutableSortedSet<HospitalId> _automatic = [];
+    private Greeting? _greeting;
+    private KeyGeneration? _generation;
+    private GuardedAttempt? _guarded;
+
+    public void Exchange(IRoundMessage message, int lastRound, SessionContext context)
+    {
+        if (message is KeyProtocol.AnnouncementRequested wanted)
+        {
+            context.Reply(Greet(wanted, lastRound, context));
+            return;
+        }
+
+        // Connections repeat messages.
+        if (message is KeyProtocol.AllKeys { Generation: var named } && named != _greeting?.Exchange.Sent?.Generation)
+            return;
+        var greeting = _greeting ?? throw LackKeys();
+        try
+        {
+            if (message is KeyProtocol.Members members)
+                context.Reply(Answer(members, greeting, context));
+            else
+                Complete((KeyProtocol.AllKeys)message, greeting, context);
+        }
+        catch (Exception e) when (e is FaultException or RoundRefusedException)
+        {
+            EndGreeting();
+            throw;
+        }
+    }
+
+    public SecretKey RequireGeneration(Digest generation, SessionContext context) =>
+        GetGeneration(context).Id == generation ? _keys!.Find(_generation!.KeyId)! : throw LackKeys();
+
+    public void Check(RoundOffer offer, RoundTask round, LastRelease last, SessionContext context)
+    {
+        GetGeneration(context).Check(offer);
+        if (OfferRules.Check(offer, round, last, context.Job, context.StudyHospitals) is { } refusal)
+            throw new RoundRefusedException(refusal);
+    }
+
+    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionContext context, out bool isWellFormed)
+    {
+        var offer = sum.Offer;
+        GetGeneration(context);
+        if (_keys!.FindValid(offer) is not { } key)
+            throw new RoundRefusedException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
+                $"No other hospital has given this hospital a key for the sum of round {offer.Id.Round}.");
+        var cipher = new SumCipher(key, offer, shape);
+        isWellFormed = cipher.Fits(sum)
+            && OfferRules.CheckHospitals(offer, context.Job, context.StudyHospitals) is null;
+        if (!isWellFormed || cipher.Open(sum) is not { } words)
+            return null;
+        return words;
+    }
+
+    public IRoundAnswer Mask(RoundOffer offer, SumShape shape, byte[] vector, SessionContext context)
+    {
+        EndAttempt();
+        var cipher = new SumCipher(RequireGeneration(offer.Generation, context), offer, shape);
+        var keys = _generation!.Use(offer, cipher);
+        var note = context.Job.Outline.HasNoise ? context.Site.SignLedgerHead() : null;
+        var padded = Pad(vector, shape);
+        if (!offer.IsGuarded)
+            return keys.MaskDirectly(padded, note);
+        _guarded = new GuardedAttempt(keys, padded, note, context.Random);
+        return _guarded.Deal;
+    }
+
+    public IRoundAnswer Answer(IRoundMessage question, SessionContext context)
+    {
+        GetGeneration(context);
+        if (_guarded is not { } attempt || attempt.Id != question.Id)
+            throw LackKeys();
+        try
+        {
+            return question switch
+            {
+                RoundProtocol.Inbox inbox => attempt.Answer(inbox),
+                RoundProtocol.Survivors survivors => attempt.Answer(survivors, context.Site.Security.Key),
+                _ => attempt.Answer((RoundProtocol.UnmaskRequest)question, context.Roster),
+            };
+        }
+        catch (FaultException)
+        {
+            EndAttempt();
+            throw;
+        }
+    }
+
+    public void EndAttempt()
+    {
+        _guarded?.Dispose();
+        _guarded = null;
+    }
+
+    // A hospital whose Hello this one has never seen counts as reviewing. The voters come from the first sum, because
+    // the results of all rounds share it.
+    public ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context)
+    {
+        var reviewers = history.Hospitals.Except(_automatic);
+        var hasVoters = !context.Job.Outline.HasNoise && !history.Rounds.IsEmpty;
+        return new ReleaseRule([.. reviewers], hasVoters ? history.Rounds[0].Included : []);
+    }
+
+    public void Dispose()
+    {
+        EndGreeting();
+        EndGeneration();
+        _keys?.Dispose();
+        _keys = null;
+    }
+
+    private static RoundRefusedException LackKeys() => new(
+        DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The hospital does not have the keys of this attempt.");
+
+    // The masks cover the zeros too.
+    private static byte[] Pad(byte[] vector, SumShape shape)
+    {
+        if (vector.Length == shape.Bytes)
+            return vector;
+        var padded = new byte[shape.Bytes];
+        vector.CopyTo(padded, 0);
+        CryptographicOperations.ZeroMemory(vector);
+        return padded;
+    }
+
+    private KeyProtocol.AnnouncementSent Greet(
+        KeyProtocol.AnnouncementRequested wanted, int lastRound, SessionContext context)
+    {
+        if (_greeting?.Ticket != wanted.Ticket)
+        {
+            EndGreeting();
+            _keys ??= LoadKeys(context);
+            var head = context.Job.Outline.HasNoise ? ShowLedger(wanted, context) : null;
+            var reviews = context.Site.ReviewsResults;
+            var exchange = new KeyExchange(context.Site.ToSigner(), context.Job.Hash, lastRound, reviews, head);
+            _greeting = new Greeting(wanted.Ticket, exchange, context.Witness);
+        }
+        return new KeyProtocol.AnnouncementSent(wanted.Id, wanted.Ticket, _greeting.Exchange.Announcement);
+    }
+
+    // The ledger must contain every head that this hospital has signed.
+    private static SignedLedgerHead ShowLedger(KeyProtocol.AnnouncementRequested wanted, SessionContext context)
+    {
+        var rules = context.Site.Privacy;
+        var refusal = rules?.ForRound(context.Site.Security.Key.Public) is { } privacy
+            ? privacy.Compare(wanted.Ledgers, context.Hospital)
+            : rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing();
+        if (refusal is not null)
+            throw new RoundRefusedException(RoundRefusal.Of(refusal));
+        return context.Site.SignLedgerHead()!;
+    }
+
+    private KeyProtocol.Keys Answer(KeyProtocol.Members members, Greeting greeting, SessionContext context)
+    {
+        if (context.Site.RollbackDetector is { } rollbackDetector)
+        {
+            var own = context.UseDisk(rollbackDetector.Sign);
+            greeting.Exchange.Testify = (receiver, all) => rollbackDetector.Testify(own, receiver, all);
+        }
+        var keys = greeting.Exchange.Answer(members, context.StudyHospitals, _keys!, context.Site.ToSigner());
+        if (!context.Job.Outline.HasNoise)
+            return keys;
+        foreach (var announcement in members.Announcements.Where(
+            keyAnnouncement => keyAnnouncement.Hospital != context.Hospital))
+            CheckLedger(announcement, greeting.Witness, context.Roster);
+        return keys;
+    }
+
+    private static void CheckLedger(KeyAnnouncement announcement, LedgerWitness witness, Roster roster)
+    {
+        var isShown = announcement.Ledger is { } head && head.Hospital == announcement.Hospital
+            && head.IsSignedBy(roster.KeyOf(announcement.Hospital)!);
+        var ahead = witness.Against(announcement.Hospital, announcement.Ledger);
+        if (isShown && ahead is null)
+            return;
+        var refusal = RoundRefusal.Of(DropReason.Withdrew, SumFaults.SecaggLedgerBehind,
+            $"The privacy ledger of {announcement.Hospital} is missing, or lacks a record that this hospital has seen.");
+        throw new RoundRefusedException(refusal with { Ledger = ahead });
+    }
+
+    private void Complete(KeyProtocol.AllKeys all, Greeting greeting, SessionContext context)
+    {
+        var generation = greeting.Exchange.Complete(all.Envelopes, _keys!, context.Site.ToSigner());
+        EndGreeting();
+        EndGeneration();
+        context.Tell(new SessionNotification.NewGeneration());
+        var reviewing = generation.Announcements.Where(announcement => announcement.Reviews)
+            .Select(keyAnnouncement => keyAnnouncement.Hospital);
+        _automatic = _automatic.Union(generation.Members).Except(reviewing);
+        // Without its key file, the hospital must not upload.
+        try
+        {
+            // If a member remembers a lost head, the machine leaves the job before it hears of this key generation.
+            context.UseDisk(() => context.Site.RollbackDetector?.Receive(all.Envelopes));
+            SaveKeys(context);
+            _generation = generation;
+        }
+        catch (RoundRefusedException)
+        {
+            generation.Dispose();
+            throw;
+        }
+
+        ImmutableArray<SignedLedgerHead> heads =
+            [.. generation.Announcements.Select(hello => hello.Ledger).OfType<SignedLedgerHead>()];
+        if (context.Witness.NewsIn(
+            heads.RemoveAll(head => head.Hospital == context.Hospital), context.Roster) is [_, ..] news)
+            context.Effects.Write(new LedgerHeadsSeen(news));
+    }
+
+    private JobKeys LoadKeys(SessionContext context)
+    {
+        var keys = new JobKeys();
+        if (context.Read(context.JobName, JobFileKind.Keys) is not [var secret, var automatic])
+            return keys;
+        keys.Import(secret);
+        CryptographicOperations.ZeroMemory(secret);
+        _automatic = [.. OutcomeJson.Read<HospitalId[]>(automatic) ?? []];
+        return keys;
+    }
+
+    private void SaveKeys(SessionContext context)
+    {
+        using var exported = _keys!.Export();
+        var secret = exported.Span.ToArray();
+        try
+        {
+            context.Write(context.JobName, JobFileKind.Keys, secret, OutcomeJson.Write(_automatic.ToArray()));
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(secret);
+        }
+    }
+
+    private KeyGeneration GetGeneration(SessionContext context)
+    {
+        if (_generation?.HasSameMembers(context.Roster) == false)
+            EndGeneration();
+        return _generation ?? throw LackKeys();
+    }
+
+    private void EndGreeting()
+    {
+        _greeting?.Exchange.Dispose();
+        _greeting = null;
+    }
+
+    private void EndGeneration()
+    {
+        EndAttempt();
+        _generation?.Dispose();
+        _generation = null;
+    }
+
+    /// <param name="Witness">As it was before this hospital's Hello. A head from another job's later round would make
+    /// the other Hellos look old.</param>
+    private sealed record Greeting(long Ticket, KeyExchange Exchange, LedgerWitness Witness);
+}

@@ -1,0 +1,110 @@
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.Sessions;
+
+/// <summary>The released result of a job that a later job starts from. A hospital that lacks it imports it from
+/// another one. This is the only state that a hospital ever imports, so it needs the signatures of n_c + 1 hospitals.
+/// </summary>
+internal sealed class WarmStartResult
+{
+    private const int BytesPerAnswer = 1 << 10;
+
+    private readonly string _job;
+    private readonly JobResult _result;
+
+    private WarmStartResult(string job, JobOutcome outcome)
+    {
+        _job = job;
+        _result = JobResult.Parse(outcome.Result);
+        Parameters = outcome.Model;
+        IsLast = outcome.IsFinal || _result.Privacy.Epsilon is null;
+    }
+
+    /// <summary>As <see cref="ResultClaim.Model"/>.</summary>
+    public Digest Parameters { get; }
+
+    public JobResult Result => _result;
+
+    /// <summary>Whether the job can have no later result. With differential privacy, an aborted job can go on after an
+    /// export.</summary>
+    public bool IsLast { get; }
+
+    /// <summary>Null if the hospital has no released result of this job.</summary>
+    public static WarmStartResult? Find(string job, SessionContext context)
+    {
+        if (StoredResult.Read(job, context) is not { Hold: null } kept)
+            return null;
+        return JobOutcome.Parse(kept.Outcome) is { Result: not null } outcome
+            ? new WarmStartResult(job, outcome)
+            : null;
+    }
+
+    /// <summary>The result that the call's job starts from, for another member of the key generation. Empty if this
+    /// hospital lacks it too.</summary>
+    public static Payload Pack(SecretKey jobKey, SessionContext context)
+    {
+        if (context.Job.Job.Terms.EarlierJob is not { } name || Find(name, context) is not { IsLast: true })
+            return Payload.Empty;
+        var kept = StoredResult.Read(name, context)!;
+        var header = OutcomeJson.Write(kept.ToImport());
+        var weights = context.Read(name, JobFileKind.Model) is [var bytes] ? bytes : [];
+        // Base64 makes four bytes of three.
+        var room = kept.Room / 3 * 4L + (kept.Answers.Length + 1) * BytesPerAnswer + kept.PaddedModelLength;
+        // JSON has no zero byte.
+        byte[] packed = [.. header, 0, .. weights];
+        return Payload.Of(ResultPart.Start.Encrypt(jobKey, packed, context.Random, (int)Math.Min(room, int.MaxValue)));
+    }
+
+    /// <summary>Checks and keeps what another hospital has packed.</summary>
+    /// <exception cref="RoundRefusedException">It is not the signed result of the earlier job.</exception>
+    public static void Import(Payload packed, SecretKey jobKey, SessionContext context)
+    {
+        var terms = context.Job.Job.Terms;
+        var bytes = ResultPart.Start.Decrypt(jobKey, packed.Bytes) ?? [];
+        var end = Array.IndexOf(bytes, (byte)0);
+        var kept = end < 0 ? null : OutcomeJson.Read<StoredResult>(bytes.AsSpan(0, end));
+        var weights = bytes.AsMemory(end + 1);
+        if (kept is null || !IsProven(kept, weights.Span, terms.StartFrom!, context))
+            throw new RoundRefusedException(DropReason.Refused, SumFaults.SecaggStartUnknown,
+                $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
+                + "with enough signatures. A hospital that has it may be away or suspended.");
+        context.Write(terms.EarlierJob!, JobFileKind.Model, weights);
+        kept.ToImport().Write(terms.EarlierJob!, context);
+    }
+
+    /// <exception cref="RoundRefusedException">The hospital has lost the weights.</exception>
+    public GlobalModel ReadWeights(SessionContext context)
+    {
+        if (context.Read(_job, JobFileKind.Model) is [var bytes] && Digest.Of(bytes) is var hash
+            && $"{hash}" == _result.WeightsSha256)
+            return GlobalModel.Unread(bytes, hash);
+        throw new RoundRefusedException(
+            DropReason.Refused, SumFaults.SecaggStartUnknown, $"This hospital has lost the model of job '{_job}'.");
+    }
+
+    private static bool IsProven(StoredResult kept, ReadOnlySpan<byte> weights, string name, SessionContext context)
+    {
+        if (JobOutcome.Parse(kept.Outcome) is not { Result: { } bytes } outcome)
+            return false;
+        var study = context.Authorization.Study;
+        var claim = ResultClaim.ComputeHash(study, kept.Job, Digest.Of(bytes), outcome.Model);
+        var signers = kept.Answers.Select(answer => ResultAnswer.Parse(answer)).OfType<ResultAnswer>()
+            .Where(answer =>
+                answer.Verdict == ResultVerdict.Computed && answer.HasValidSignature(study, claim, context.Roster))
+            .DistinctBy(answer => answer.Hospital).Count();
+        // Until an honest hospital has signed the result, its own number of colluders proves nothing.
+        if (signers <= Thresholds.DefaultCorrupt(study.Plan.Hospitals.Length))
+            return false;
+        var earlier = new WarmStartResult(name, outcome);
+        var result = earlier.Result;
+        return earlier.IsLast && signers > (result.SecureAggregation?.ToleratedColluders ?? 0) && result.Job == name
+            && (weights.IsEmpty ? result.WeightsSha256 is null : result.WeightsSha256 == $"{Digest.Of(weights)}");
+    }
+}

@@ -1,0 +1,51 @@
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Commands;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>
+/// Hides the rounds of a job from its researchers, until the reviewing officers have released its result. A small group
+/// ends a job early, so the number of rounds would tell what the officer may want to keep. The
+/// <see cref="OperatorHub"/> passes everything that a researcher's command reads through this screen.
+/// </summary>
+public static class ReviewFilter
+{
+    /// <summary>The job as its researchers may see it.</summary>
+    public static SchedulerProtocol.JobView Apply(SchedulerProtocol.JobView view)
+    {
+        if (view.Job is not { IsReviewed: true, Signers.IsEmpty: true } job)
+            return view;
+        var hasBegun = (view.Progress ?? job.Progress) is not null;
+        job = HideReason(job, hasBegun) with { Progress = null };
+        return view with { Job = job, Progress = null, HidesRounds = true };
+    }
+
+    /// <summary>The records of a job that hides its rounds. A hospital's sealed refusal stays.</summary>
+    public static JobProtocol.JobRecords Apply(JobProtocol.JobRecords records) =>
+        new([], []) { Progress = records.Progress.RemoveAll(progress => progress.Round != 0) };
+
+    /// <summary>For a command that shows nothing but rounds.</summary>
+    /// <exception cref="FaultException">FA-8142: the job hides them.</exception>
+    internal static SchedulerProtocol.JobView RequireRounds(SchedulerProtocol.JobView job) => job.HidesRounds
+        ? throw new FaultException(new Fault(HubFaults.RoundsHidden, RoundText.UnderReview, job.Job.Name,
+            "'job show' says where the job stands. The hub's operator can see the rounds."))
+        : job;
+
+    // Any party can name a round in its reason, in any words. So only the fault's number stays. A refusal before the
+    // first round can name none, and the reason for a pause or an abort is a person's own.
+    private static ScheduledJob HideReason(ScheduledJob job, bool hasBegun)
+    {
+        const string Advice = "The hub's operator can read the reason, with 'fedactors job show'.";
+        var isOfPerson = job.Fault is null && (job.IsPaused || job.IsToEnd || job.Stage == JobStage.Aborted);
+        var isEarly = !hasBegun && job.Fault?.ExitCode is null or ExitCode.Refused or ExitCode.BadInput;
+        if (isOfPerson || isEarly || job.Reason.Length == 0)
+            return job;
+        if (job.Fault is null)
+            return job with { Reason = $"{RoundText.UnderReview} {Advice}" };
+        var fault = new Fault(job.Fault.Number, $"The job has failed. {RoundText.UnderReview}", "", Advice);
+        return job with { Reason = $"{fault}", Fault = fault };
+    }
+}

@@ -1,0 +1,77 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Actor;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Transport;
+
+namespace FedActors.Hub.Cluster;
+
+/// <summary>
+/// One end of a session between two nodes of a hub. Sends messages in pieces, and limits the number of unconfirmed
+/// pieces. Otherwise a long vector would delay the cluster's heartbeats, which use the same connection.
+/// </summary>
+internal sealed class FlowControlledSession(SessionEndpoint end, IActorRef peer, IActorRef self)
+{
+    private const int WindowPieces = 32;
+    private const int PulseEvery = 8;
+
+    private readonly Queue<SessionProtocol.Envelope> _due = new();
+    private long _heardThere;
+    private long _pulsed;
+
+    public void Say(IWireMessage message)
+    {
+        foreach (var piece in Seal(conversation: 0, message))
+            _due.Enqueue(piece);
+        Flow();
+    }
+
+    public SessionStep Open(SessionProtocol.Envelope piece)
+    {
+        var step = end.Open(piece);
+        if (end.Heard - _pulsed >= PulseEvery)
+            Pulse();
+        return step;
+    }
+
+    /// <summary>Reads a message from the other node.</summary>
+    /// <param name="reason">Why it cannot be read.</param>
+    public static bool TryRead(
+        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message,
+        [NotNullWhen(false)] out string? reason)
+    {
+        if (whole.Manifest == ControlSerializer.Manifest)
+            return ControlSerializer.TryRead(whole.Bytes, out message, out reason);
+        var schema = ClusterSchema.Records.Find(whole.Manifest) is null ? WireSchema.Records : ClusterSchema.Records;
+        return WireSerializer.TryRead(schema, whole.Manifest, whole.Bytes, out message, out reason);
+    }
+
+    /// <summary>Confirms the received pieces. Not signed: a forged pulse can only speed up the sender.</summary>
+    public void Pulse()
+    {
+        _pulsed = end.Heard;
+        peer.Tell(new SessionProtocol.Heartbeat(end.Heard), self);
+    }
+
+    public void Heard(SessionProtocol.Heartbeat heartbeat)
+    {
+        _heardThere = Math.Max(_heardThere, heartbeat.Heard);
+        Flow();
+    }
+
+    private IReadOnlyList<SessionProtocol.Envelope> Seal(long conversation, IWireMessage message)
+    {
+        if (message is AggregationProtocol.IControlMessage control)
+            return end.Seal(conversation, ControlSerializer.Manifest, ControlSerializer.Write(control));
+        if (message is not AggregationProtocol.IAggregationMessage)
+            return WireSerializer.Seal(end, conversation, message);
+        var (manifest, codec) = ClusterSchema.Records.Of(message);
+        return end.Seal(conversation, manifest, codec.ToBytes(message));
+    }
+
+    private void Flow()
+    {
+        while (_due.TryPeek(out var next) && next.Number <= _heardThere + WindowPieces)
+            peer.Tell(_due.Dequeue(), self);
+    }
+}

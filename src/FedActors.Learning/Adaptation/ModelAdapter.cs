@@ -1,0 +1,213 @@
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Adaptation;
+
+/// <summary>Fits a finished model to the patients of one hospital, and tests by nested cross-validation whether that
+/// helps. Each fold repeats the whole fit, with its scales and its choice of penalties.</summary>
+public sealed class ModelAdapter
+{
+    private const int MinPatients = 20, FewOfOneOutcome = 10;
+
+    // A later model must make the patients' outcomes e² = 7 times as likely. A smaller gain is often chance.
+    private const double MinGain = 2;
+
+    // In nats: the loss of a probability of 1 in 1,000. One mistyped value must not decide the recommendation.
+    private const double MaxLoss = 7;
+
+    private readonly TrainedModel _model;
+    private readonly LocalPatients _patients;
+    private readonly ModelHead _head;
+    private readonly PatientTable _features;
+    private readonly ModelPlan _ownPlan;
+    private readonly PatientTable _ownInputs;
+
+    private ModelAdapter(TrainedModel model, LocalPatients patients)
+    {
+        _model = model;
+        _patients = patients;
+        _head = new ModelHead(model);
+        _ownInputs = patients.Tabulate(model.Design);
+        _features = _head.Tabulate(_ownInputs);
+        _ownPlan = ModelPlan.PlanRegression(model.Design) with { Encoders = model.Model.Encoders };
+    }
+
+    private Outcomes Truth => _features.Outcomes;
+
+    private double ShareOfPositives => (double)_features.Positives / _features.Rows;
+
+    /// <summary>The same model and table always give the same result.</summary>
+    /// <param name="model">A model of FedActors.</param>
+    /// <param name="table">As <see cref="TrainedModel.Known"/> gives it, with the target.</param>
+    /// <exception cref="FaultException">FA-4074: there are too few patients. Or the target is missing or wrong.
+    /// </exception>
+    public static AdaptedModel Adapt(TrainedModel model, Table table)
+    {
+        if (model.Design.Target.HasLogLink)
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, "A model of counts cannot be adapted.",
+                model.Job, "Name a training, or a gaussian, binomial, multinomial or Cox regression."));
+        var patients = new LocalPatients(model.Design, table);
+        if (patients.Count < MinPatients)
+            throw Refuse($"Only {patients.Count} patients have the outcome and all inputs that the model needs.");
+        var adapter = new ModelAdapter(model, patients);
+        if (adapter.HasOneOutcome())
+            throw Refuse($"All patients have the same value in '{model.Design.Target.Name}'.");
+        return adapter.Run();
+    }
+
+    private static FaultException Refuse(string what) => new(new Fault(AdaptationFaults.TooFewToAdapt, what,
+        LocalPatients.Where, $"Give at least {MinPatients} patients whose outcomes differ."));
+
+    private bool HasOneOutcome() => Truth.Kind == OutcomeKind.Survival
+        ? _features.Positives == 0
+        : !Truth.Labels.ContainsAnyExcept(Truth.Labels[0]);
+
+    private AdaptedModel Run()
+    {
+        var folds = Folds.Deal(Truth, _patients.PatientOfRow);
+        var federated = CrossValidate(folds, _head.Plan, _features, (_, _) => _head.Weights);
+        var adapted = CrossValidate(folds, _head.Plan, _features, (rows, ids) => FitHead(rows, ids).Weights);
+        var own = CrossValidate(folds, _ownPlan, _ownInputs, FitOwn);
+
+        var head = FitHead(_features, _patients.PatientOfRow);
+        var adaptedModel = Finish("adapted", _model.Model, _head.Replace(head.Weights));
+        var ownModel = Finish("own", _ownPlan, FitOwn(_ownInputs, _patients.PatientOfRow));
+        var summary = new AdaptationSummary(
+            _model.Job, _model.Sha256, _patients.Count, folds.Length,
+            Evaluate(federated, _model.Threshold ?? ChooseThreshold()),
+            Evaluate(own, ChooseThreshold()),
+            Evaluate(adapted, ChooseThreshold()),
+            Recommend(federated.Nats, adapted.Nats, own.Nats), head.OwnShare, [.. ListNotes()]);
+        var warning = $"{AdaptationSummary.HoldsPatients} {_model.Warning}".TrimEnd();
+        return new AdaptedModel(adaptedModel with { Warning = warning }, ownModel, summary);
+    }
+
+    private FittedHead FitHead(PatientTable rows, int[] patients) =>
+        new HeadFit(_head.Plan).Adapt(rows, patients, _head.Weights);
+
+    private double[] FitOwn(PatientTable rows, int[] patients) =>
+        new HeadFit(_ownPlan).FitAlone(rows, patients).Weights;
+
+    private Validated CrossValidate(
+        Fold[] folds, ModelPlan plan, PatientTable rows, Func<PatientTable, int[], double[]> fit)
+    {
+        var regression = ModelCatalog.Create(plan);
+        var measure = new HeadFit(plan);
+        var outputs = plan.Layout.Outputs;
+        var answers = new double[rows.Rows * outputs];
+        var losses = new double[folds.Length];
+        var fitted = folds.AsParallel().AsOrdered().Select(fold =>
+            fit(rows.Select(fold.Train), Array.ConvertAll(fold.Train, row => _patients.PatientOfRow[row])));
+        foreach (var (at, weights) in fitted.Index())
+        {
+            var fold = folds[at];
+            losses[at] = measure.MeasureLoss(rows.Select(fold.Test), weights);
+            var all = regression.Predict(weights, rows).Answers.ToArray();
+            // A relative hazard has no intercept. The folds need a common zero before their patients are compared.
+            var zero = Truth.Kind == OutcomeKind.Survival ? all.Average() : 0;
+            foreach (var index in fold.Test.SelectMany(row => Enumerable.Range(row * outputs, outputs)))
+                answers[index] = all[index] - zero;
+        }
+        var loss = Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? SumLimitedLosses(answers) : losses.Sum();
+        return new Validated(answers, measure.ToNats(loss, _patients.PatientOfRow));
+    }
+
+    private double SumLimitedLosses(double[] probabilities)
+    {
+        var predictions = new Predictions(probabilities, Truth);
+        return Enumerable.Range(0, Truth.Rows).Sum(row => Math.Min(MaxLoss, predictions.MeasureLoss(row)));
+    }
+
+    private EvaluatedMetrics Evaluate(Validated model, double threshold)
+    {
+        var predictions = new Predictions(model.Answers, Truth) { Patients = _patients.PatientOfRow };
+        var metrics = Evaluator.Estimate(predictions, threshold);
+        if (Truth.Kind != OutcomeKind.Binary)
+            return metrics;
+        return metrics with { PredictedRisk = model.Answers.Average(), ObservedRisk = ShareOfPositives };
+    }
+
+    private static RecommendedModel Recommend(double federated, double adapted, double own)
+    {
+        var enough = double.MinNumber(federated, double.MinNumber(adapted, own)) + MinGain;
+        if (federated <= enough)
+            return RecommendedModel.Federated;
+        return adapted <= enough ? RecommendedModel.Adapted : RecommendedModel.Own;
+    }
+
+    // A threshold that followed the federation's share of positives now follows the hospital's. Any other one stays.
+    private double ChooseThreshold()
+    {
+        if (_model.Threshold is { } chosen && chosen != _model.Design.Target.Share)
+            return chosen;
+        return Metric.ChooseThreshold(ShareOfPositives);
+    }
+
+    private TrainedModel Finish(string name, ModelPlan plan, double[] parameters)
+    {
+        var weights = GlobalModel.Of(parameters, element: plan.Element);
+        plan = plan with { Baseline = EstimateBaseline(plan, parameters) };
+        return _model with
+        {
+            Job = $"{_model.Job}-{name}-without-noise",
+            Model = plan,
+            Weights = weights,
+            Sha256 = $"{ModelHash.Of(plan, weights.Hash)}",
+            Threshold = Truth.Kind == OutcomeKind.Binary ? ChooseThreshold() : null,
+            Warning = AdaptationSummary.HoldsPatients,
+        };
+    }
+
+    // The model stays at the hospital, so its baseline hides no small count.
+    private BaselineHazard? EstimateBaseline(ModelPlan plan, double[] weights)
+    {
+        if (_model.Baseline is not { Times: var times })
+            return null;
+        var rows = _patients.Tabulate(plan.Design);
+        double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, weights))];
+        var centre = scores.Average();
+        return BaselineSums.Compute(rows, Array.ConvertAll(scores, score => score - centre), times, isBreslow: false)
+            .Estimate(times, centre, new SmallCounts(1));
+    }
+
+    private IEnumerable<string> ListNotes()
+    {
+        foreach (var note in _patients.Notes)
+            yield return note;
+        foreach (var (label, name) in NameOutcomes())
+        {
+            var rows = Enumerable.Range(0, Truth.Rows).Where(row => Truth.Labels[row] == label);
+            var count = rows.Select(row => _patients.PatientOfRow[row]).Distinct().Count();
+            if (count < FewOfOneOutcome)
+                yield return $"Patients with {name}: only {count}. So the comparison and the recommendation are "
+                    + "largely chance, and the fitted risks are uncertain. Add patients.";
+        }
+        if (_model.Baseline is not null)
+            yield return "The comparison judges how the models rank patients, not their absolute risks. The adapted "
+                + "and the own model have this hospital's baseline hazard, at the times that its follow-up reaches.";
+        yield return "If the federated model has learnt from these patients, it and the adapted model look too good.";
+    }
+
+    private IEnumerable<(int Label, string Name)> NameOutcomes()
+    {
+        var target = _model.Design.Target;
+        return Truth.Kind switch
+        {
+            OutcomeKind.Binary => [(1, $"'{target.Name}'"), (0, $"no '{target.Name}'")],
+            OutcomeKind.Class => target.Classes.Select((name, label) => (label, $"'{name}'")),
+            OutcomeKind.Survival => [(1, "an event")],
+            _ => [],
+        };
+    }
+
+    /// <param name="Answers">For each row, from the fold that tests it.</param>
+    /// <param name="Nats">See <see cref="HeadFit.ToNats"/>.</param>
+    private sealed record Validated(double[] Answers, double Nats);
+}

@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>One exact sum gives the metrics that the job declares, for the final model. The script
+/// computes them for its held-out patients.</summary>
+/// <param name="jobIn">The job with its inputs decided.</param>
+public sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
+{
+    public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
+    {
+        Sums =
+            [asSigned.Model.IsNetwork ? "sums of the patients' Dice" : "sums of the metrics that the script computes"],
+    };
+
+    public MaxVectorLengths MaxVectorLengths => new(new CustomMetricsQuestion(asSigned, GlobalModel.None).Length);
+
+    /// <summary>The sums of each declared metric; none unless the hospitals have tested patients.</summary>
+    public static ImmutableArray<MetricSums> Read(TrainingJob job, AnalysisState state)
+    {
+        if (state.Find<CustomMetricTotals>() is not { Failures: 0 } totals)
+            return [];
+        return MetricSums.Read(job.Evaluation.Metrics, totals.Counts).RemoveAll(sums => sums.Tested == 0);
+    }
+
+    public Step? NextStep(AnalysisState state)
+    {
+        var job = jobIn(state);
+        if (state.Sums > 0 || ModelEvaluationStage.FindObstacle(job, state) is not null)
+            return null;
+        return job.Ask("evaluate", new CustomMetricsQuestion(job, state.Weights));
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
+        state.With(new CustomMetricTotals(sum.Totals[^1], [.. sum.Totals[..^1]]));
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        var job = jobIn(state);
+        var totals = state.Find<CustomMetricTotals>();
+        var obstacle = PredictionEvaluationStage.DescribeFailures(totals?.Failures, ModelEvaluationStage.FailureCause);
+        if (totals is null || obstacle is not null)
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                "The hospitals did not compute the job's own metrics for the "
+                + $"final model. {obstacle ?? ModelEvaluationStage.FindObstacle(job, state)}");
+        foreach (var sums in MetricSums.Read(job.Evaluation.Metrics, totals.Counts))
+            result = Publish(sums, job.MinTested, result);
+        if (result.Metrics is not { Own.IsEmpty: false })
+            return result;
+        if (job.Model.IsNetwork)
+            return result.Explain("A patient's Dice adds the overlaps and sizes of all her masks, at the network's "
+                + "resolution. Two empty masks give 1. We report the mean over patients, with Student's interval.");
+        return result.Explain("The script computed the declared metrics. Each is a mean over the held-out "
+            + "patients of all hospitals, with Student's interval.");
+    }
+
+    private static JobResult Publish(MetricSums sums, int min, JobResult result)
+    {
+        var name = sums.Metric.Name;
+        if (sums.Estimate(min) is not { } own)
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                $"The result has no '{name}', because fewer than {min} held-out patients have a value. Hold out "
+                + "more patients. A script must send it under this name.");
+        if (sums.Patients < sums.Tested)
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"The model gave no '{name}' for some held-out patients. The mean leaves them out.");
+        if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"The range of '{name}' is so wide that its values were "
+                + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
+        var tested = result.Evaluation ?? new EvaluatedPatients(HeldOut: true, result.RoundTotal(sums.Tested));
+        return result.AddOwnMetric(own, sums).WithEvaluation(tested);
+    }
+
+    /// <param name="Failures">The hospitals that could not apply the model.</param>
+    [StatePart("own-metric-totals")]
+    private sealed record CustomMetricTotals(double Failures, double[] Counts);
+
+    // The sums of each metric, then 1 if the hospital could not apply the model.
+    private sealed record CustomMetricsQuestion(TrainingJob Job, GlobalModel Weights) : ITableQuestion
+    {
+        public int Length => MetricSums.Length * Job.Evaluation.Metrics.Length + 1;
+
+        public async ValueTask AnswerAsync(
+            JobPatients patients, Memory<double> answer, CancellationToken cancellationToken)
+        {
+            // A job that only tests a finished model holds nobody out, and tests everybody.
+            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).Usable(Job.Model.Design).Count == 0)
+                return;
+            var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, cancellationToken);
+            answer.Span[Length - 1] = predictions is null ? 1 : 0;
+            MetricSums.Write(predictions?.Own ?? [], answer.Span);
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>The first sum of a training with differential privacy counts its held-out patients. If they are too few for
+/// a test, they train with the others.</summary>
+public sealed class HeldOutCountStage(TrainingJob job) : IAnalysis
+{
+    public AnalysisLimits Limits => field ??= job.Budget!.Disclose(NoisyCountStage.Sum, rounds: 1, Parts);
+
+    public MaxVectorLengths MaxVectorLengths => new(Parts == 0 ? 0 : Outcomes);
+
+    private int Parts => job.Budget!.HeldOutCountParts;
+
+    private int Outcomes => NoisyOutcome.CountOutcomes(job.Goal.Target);
+
+    public Step? NextStep(AnalysisState state)
+    {
+        if (state.Sums >= Limits.MaxRounds)
+            return null;
+        var question = job.CreateQuestion(state, Outcomes, () => new OutcomeCount());
+        return job.Ask(state, "count", Parts, question, PatientSets.HeldOut);
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        state = state.With(new HeldOutCounts([.. sum.Totals], sum.Noise, sum.Noise * Math.Sqrt(Parts)));
+        return state.With(new HeldOutTestDecision(NoisyEvaluationStage.HasEnough(job, state)));
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        if (job.Evaluation.HeldOut == 0 || HeldOutTestDecision.ChooseTraining(job, state) == PatientSets.Training)
+            return result;
+        result = result.WithHeldOutShare(0);
+        return result.Explain("No test could follow, so nobody was held out. All patients trained.");
+    }
+}
+
+/// <summary>The state part that is written by <see cref="HeldOutCountStage"/>. Its counts need not be whole or
+/// positive.</summary>
+/// <param name="Patients">One count for each class. Yes or no has "no" first. A number has a single count.</param>
+/// <param name="Noise">The standard deviation of each count.</param>
+/// <param name="NoiseOfPart">The same for a sum that takes one part of the budget.</param>
+[StatePart("held-out-counts")]
+internal sealed record HeldOutCounts(double[] Patients, double Noise, double NoiseOfPart)
+{
+    public double Total => Patients.Sum();
+
+    public double NoiseOfTotal => Noise * Math.Sqrt(Patients.Length);
+}

@@ -1,0 +1,100 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>The last sums of a training without differential privacy. The hospitals evaluate the final model on their
+/// held-out patients, or on the training patients if nobody is held out. <see cref="PatientTableStage"/> must come
+/// first.
+/// </summary>
+/// <param name="jobIn">The job with its inputs decided.</param>
+internal sealed class ModelEvaluationStage(TrainingJob asSigned, Func<AnalysisState, TrainingJob> jobIn)
+{
+    /// <summary>Why a hospital may be unable to apply a trained model.</summary>
+    public const string FailureCause = "The training diverged.";
+
+    public IAnalysis Compose()
+    {
+        var against = asSigned.Evaluation.Metrics.IsEmpty ? "" : " against the target";
+        var evaluation = new PredictionEvaluationStage(asSigned.Job, CreateModel, FindObstacleToPredictions)
+        {
+            MaxVectorLengths =
+                asSigned.Evaluation.ByHospitals ? EvaluationQuestion.MeasureMaxLengths(asSigned.Goal.Target) : default,
+            Refusal = $"The hospitals did not test the final model{against}.",
+            MorePatients = "Hold out more patients, or none.",
+            CountPatients = state => jobIn(state).Persons,
+        };
+        return new AnalysisSequence(evaluation, new PublicationStage(new AnalysisLimits(0), WarnOfModel));
+    }
+
+    /// <summary>The test by class and subgroup. It follows all tests of the whole.</summary>
+    public SubgroupEvaluationStage ComposeSubgroups() =>
+        new(asSigned.Job, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
+        {
+            CountPatients = state => jobIn(state).Persons,
+            OwnMetrics = asSigned.Evaluation.Metrics,
+            OwnSumsIn = state => CustomMetricsStage.Read(asSigned, state),
+        };
+
+    /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
+    public static string? FindObstacle(TrainingJob job)
+    {
+        if (!job.Evaluation.ByHospitals)
+            return "The job has evaluation.by-hospitals = off.";
+        return job.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
+    }
+
+    /// <inheritdoc cref="FindObstacle(TrainingJob)"/>
+    public static string? FindObstacle(TrainingJob job, AnalysisState state)
+    {
+        if (state.Find<PreparedInputs>() is not { HasSmallTest: true })
+            return FindObstacle(job);
+        return $"They have fewer than {job.Job.MinimumCount} test patients. Hold out more patients, or none.";
+    }
+
+    private JobResult WarnOfModel(AnalysisState state, JobResult result)
+    {
+        if (result.Metrics is not { } metrics)
+            return result;
+        var cohort = state.Find<TrainingCohort>()!;
+        if (!asSigned.Model.IsBuiltIn)
+            result = FinalPredictions.WarnOfUntested(result, state, cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
+        return MetricWarnings.WarnOfBias(result, metrics, state.Find<EvaluationSums>()!.Patients);
+    }
+
+    private string? FindObstacleToPredictions(AnalysisState state, EvaluationSums? sums)
+    {
+        var job = jobIn(state);
+        var cohort = state.Find<TrainingCohort>()!;
+        if ((
+            FindObstacle(job, state)
+                ?? PredictionEvaluationStage.DescribeFailures(sums?.Failures, FailureCause)) is { } text)
+            return text;
+        if (job.Model.IsScript && (cohort.HeldOut == 0 || sums?.Patients == 0))
+            return "No script sent predictions for held-out patients.";
+        var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
+        var min = job.MinTested;
+        return patients < min ? $"They have fewer than {min:#,0} test patients." : null;
+    }
+
+    private EvaluatedModel CreateModel(AnalysisState state)
+    {
+        var job = jobIn(state);
+        var cohort = state.Find<TrainingCohort>()!;
+        var isHeldOut = cohort.HeldOut > 0;
+        var goal = job.Goal with
+        {
+            Outcome = cohort.Outcome,
+            Threshold = cohort.Threshold,
+            Baseline = state.Find<BaselineSums>()?.Estimate(job.Times, 0, new SmallCounts(job.Job.MinimumCount)),
+        };
+        return new EvaluatedModel(FinalPredictions.CreatePredictor(job, state.Weights, isHeldOut), goal)
+        {
+            IsHeldOut = isHeldOut,
+        };
+    }
+}

@@ -1,0 +1,119 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.NoisySums;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>The last sums of a training with differential privacy test the final model. They read only the held-out
+/// patients, so they have the whole budget. If these patients are too few even so, there are no such sums.
+/// <see cref="HeldOutCountStage"/> must come first.</summary>
+public sealed class NoisyEvaluationStage(TrainingJob job)
+{
+    private const string NotEvaluated = "The final model is not tested by the hospitals.";
+    private const double MostOfThem = 0.9;
+
+    private TrainingBudget Budget => job.Budget!;
+
+    /// <summary>Whether the counted held-out patients are enough for a test.</summary>
+    internal static bool HasEnough(TrainingJob job, AnalysisState state)
+    {
+        var test = Plan(job, state);
+        return test.Patients >= CountNeeded(job, test);
+    }
+
+    public IAnalysis Compose()
+    {
+        var hasTest = job.IsDecided && job.MayEvaluateWithNoise;
+        var sums = new RepeatedSum(DescribeLimits, Ask)
+        {
+            MaxVectorLengths = new(hasTest ? NoisyTest.MeasureMaxLengths(job.Goal, job.Subgroups) : 0),
+        };
+        return new AnalysisSequence(sums, new PublicationStage(new AnalysisLimits(MaxRounds: 0), Publish));
+    }
+
+    private static NoisyTest Plan(TrainingJob job, AnalysisState state)
+    {
+        var counts = state.Find<HeldOutCounts>()!;
+        var noise = counts.NoiseOfPart / Math.Sqrt(job.Budget!.EvaluationSums * job.Budget.PartsPerEvaluation);
+        var (low, high) = job.FindTargetRange() ?? (-1, 1);
+        var outcome = new NoisyOutcome(counts.Patients, noise) { Threshold = job.Evaluation.Threshold };
+        outcome = outcome.Within(low, high);
+        if (state.Find<TargetScale>() is { } scale)
+            outcome =
+                outcome with { Centre = scale.Centre, LargestError = NoisyNumberEvaluation.Spreads * scale.Spread };
+        return new NoisyTest(job.Goal, outcome, job.Subgroups);
+    }
+
+    private static double CountNeeded(TrainingJob job, NoisyTest test) =>
+        Math.Max(test.Needed, job.Evaluation.MinimumPatients);
+
+    private AnalysisLimits DescribeLimits() => Budget.Disclose(
+        "counts and errors of the test patients, with noise", Budget.EvaluationSums, Budget.PartsPerEvaluation);
+
+    private SumStep? Ask(AnalysisState state)
+    {
+        if (!HeldOutTestDecision.Read(state))
+            return null;
+        var test = Plan(job, state);
+        var question = ModelQuestion.CreateTest(EstimatedFeatures.Complete(job, state), state.Weights, test);
+        return job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
+    }
+
+    private JobResult Publish(AnalysisState state, JobResult result)
+    {
+        if (RepeatedSum.Read(state) is not { } found)
+            return ExplainMissingEvaluation(state, result);
+        var test = Plan(job, state);
+        result = test.Publish(found.Values, found.Noise, result).Explain("The held-out patients did not train, so the "
+            + "test had a budget of its own. No patient has spent more than the job's epsilon (parallel composition).");
+        result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.MeasureNoiseOfCount(found.Noise));
+        // The test has counted them with far less noise than the first sum.
+        var tested = PublishedCount.Unrounded(result.Metrics!.N);
+        result = result with { Patients = result.Patients! with { HeldOut = tested } };
+        return result.WithEvaluation(new EvaluatedPatients(HeldOut: true, tested));
+    }
+
+    private JobResult ExplainMissingEvaluation(AnalysisState state, JobResult result)
+    {
+        var hasRisks = job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var ofRisks = hasRisks && Budget.MeanRiskParts.Length == 0
+            ? " Clipping often makes the risks too low, and nothing has checked or corrected them."
+            : "";
+        if (job.Privacy is not { Epsilon: not null, EvaluationShare: 0 })
+            return result.Warn(AnalysisFaults.NotEvaluated, $"{NotEvaluated} {FindObstacle(state)}{ofRisks}");
+        var text = $"{NotEvaluated} The job has privacy.evaluation-share = 0.{ofRisks}";
+        return ofRisks.Length == 0 ? result.Explain(text) : result.Warn(AnalysisFaults.NotEvaluated, text);
+    }
+
+    private string FindObstacle(AnalysisState state)
+    {
+        if (job.FindObstacleToNoisyEvaluation() is { } obstacle)
+            return obstacle;
+        var test = Plan(job, state);
+        var counts = state.Find<HeldOutCounts>()!;
+        var noise = job.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
+        var withoutSubgroups = job.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
+        return $"With this noise, a test needs about {CountNeeded(job, test):#,0} {test.NameOfPatients}. The noisy "
+            + $"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent "
+            + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
+    }
+
+    // A network can fail for some patients, and a hospital can miss the sum.
+    private static JobResult WarnOfUnevaluated(JobResult result, HeldOutCounts counts, double noiseOfTested)
+    {
+        var counted = counts.Total;
+        var tested = result.Metrics!.N;
+        var concern = Interval.Reach * (counts.NoiseOfTotal + noiseOfTested);
+        if (tested > MostOfThem * counted - concern)
+            return result;
+        return result.Warn(AnalysisFaults.NoiseCaveat, $"The test holds only about {tested:#,0} of {counted:#,0} "
+            + "held-out patients. A hospital was absent, or the model gave no prediction for the others.");
+    }
+}

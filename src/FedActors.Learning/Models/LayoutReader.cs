@@ -1,0 +1,10 @@
+using FedActors.Core.VectorCodes;
+
+namespace FedActors.Learning.Models;
+
+/// <summary>Reads stored weights by their layout.</summary>
+public static class LayoutReader
+{
+    /// <inheritdoc cref="GlobalModel.As"/>
+    public static GlobalModel As(this GlobalModel model, ModelLayout layout) => model.As(layout.Length, layout.Element);
+}

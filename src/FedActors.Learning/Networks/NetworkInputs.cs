@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Networks;
+
+/// <summary>The inputs of a network. Its first layer has a fixed size, so its terms follow from the dictionary alone.
+/// </summary>
+public static class NetworkInputs
+{
+    /// <summary>The names of the terms that a network gets for these inputs. Columns of files give none.</summary>
+    /// <exception cref="FaultException">FA-2071: an input is not declared.</exception>
+    public static ImmutableArray<string> List(ImmutableArray<string> inputs, DataDictionary dictionary) =>
+        List(Declare(ModelDesign.None with { Inputs = inputs }, dictionary));
+
+    /// <summary>The design with its files apart from its other inputs, which have all their declared levels.
+    /// </summary>
+    internal static ModelDesign Declare(ModelDesign design, DataDictionary dictionary)
+    {
+        var listed = new ListedColumns(design.Inputs, design.Target);
+        var files = listed.DeclareNamed(dictionary).Where(one => one.Type == ColumnType.File).Select(one => one.Name);
+        var others = design.Inputs.Except(files, StringComparer.OrdinalIgnoreCase).ToList();
+        var inputs = others.Count == 0 ? [] : (listed with { Inputs = [.. others] }).Declare(dictionary);
+        design = design with { Inputs = [.. inputs.Select(column => column.Name)], Files = [.. files] };
+        return DataIndependentDefaults.MarkDeclaredMissing(
+            design.Declare(dictionary), dictionary) with { HasFixedTerms = true };
+    }
+
+    /// <summary>Checks that a network was exported for the columns, the terms and the target of its design.</summary>
+    /// <exception cref="FaultException">FA-4150.</exception>
+    internal static void RequireFit(ModelPlan model, DataDictionary dictionary)
+    {
+        var network = model.Network!;
+        var files = network.Files.Select(file => file.Column).ToList();
+        if (files.Find(column => dictionary.Require(column, "job.inputs").Type != ColumnType.File) is { } other)
+            throw Refuse($"The network reads files from '{other}', but the dictionary gives that column another type.");
+        if (!files.ToHashSet(StringComparer.OrdinalIgnoreCase).SetEquals(model.Design.Files))
+            throw Refuse($"The network reads the files in [{TruncatedList.Of(files)}], but the job names those in "
+                + $"[{TruncatedList.Of(model.Design.Files)}].");
+        var terms = List(model.Design);
+        if (!terms.SequenceEqual(network.Terms))
+            throw Refuse($"The network gets {network.Terms.Length} terms [{TruncatedList.Of(network.Terms)}], but the "
+                + $"job's inputs give {terms.Length}: [{TruncatedList.Of(terms)}].");
+        var hasOutputs = network.Mask is not null || network.Outputs == Math.Max(1, model.Classes.Length);
+        if (network.Outcome != model.Outcome || !hasOutputs)
+            throw Refuse("The network was exported for another kind of target, or for another number of classes.");
+    }
+
+    internal static FaultException Refuse(string what) => SettingFault.Refuse(NetworkFaults.NetworkUnfit, "model.file",
+        what, "Export the network with the job's inputs and target, and with the hospitals' dictionary.");
+
+    private static ImmutableArray<string> List(ModelDesign design) =>
+        design.Matrix.HasNoTerms ? [] : [.. design.Matrix.Design.Columns.Select(column => column.Name)];
+}

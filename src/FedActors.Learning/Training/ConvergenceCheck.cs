@@ -1,0 +1,174 @@
+//  Warnings about a training
+//      They follow from the records of the committed rounds. With differential privacy, the records have no loss and no
+//      count.
+//  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5 % above the first loss, or
+//            more than half of the gain is lost.
+//  FA-4031:  a hospital's update was longer than the range: in any round of a script, else in more than half of them.
+//  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
+//  FA-4035:  a running statistic was beyond its range.
+//  FA-4036:  the updates of a network or a script were rounded to steps above 1e-6.
+
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Checks whether the training of a job goes well, and says what to do if not.</summary>
+public static class ConvergenceCheck
+{
+    private const int MinRounds = 3;
+    private const int LastRounds = 5;
+    private const int MaxNamed = 3;
+    private const double MaxRoundingStep = 1e-6;
+
+    // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
+    private const int DefaultCap = 4096;
+
+    /// <summary>The warnings, with the gravest first. Empty if training goes well, or if noise hides its course.
+    /// </summary>
+    /// <param name="job">With its inputs decided.</param>
+    /// <param name="rounds">The committed rounds of training, from the first on.</param>
+    public static IEnumerable<Fault> ListWarnings(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (job.IsExactFit || job.HasNoise)
+            return [];
+        var course = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
+        // If a model of FedActors diverges, a larger range would make it worse.
+        var shortened = course is null || job.Model.IsScript ? CheckShortened(job, rounds) : null;
+        var uncounted = CheckCap(job, rounds) ?? CheckSkippedRows(job, rounds);
+        Fault?[] warnings = [course, shortened, CheckStatistics(job, rounds), uncounted, CheckRounding(job, rounds)];
+        return warnings.OfType<Fault>();
+    }
+
+    private static Fault? CheckFailures(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var failures = rounds.Sum(round => round.Failed);
+        if (failures == 0)
+            return null;
+        return DescribeRunaway(
+            job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
+    }
+
+    private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (rounds.Any(round => double.IsInfinity(round.Loss)))
+            return DescribeRunaway(job, $"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}.");
+        var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
+        if (losses.Length < MinRounds)
+            return null;
+        var first = losses[0];
+        var lowest = losses.Min();
+        var last = Median(losses[^Math.Min(LastRounds, losses.Length / 2)..]);
+        // The loss of a script can be negative.
+        var hasRisen = last > first + 0.05 * Math.Abs(first);
+        var isGainLost = lowest < first - 0.1 * Math.Abs(first) && last > (first + lowest) / 2;
+        if (!hasRisen && !isGainLost)
+            return null;
+        var from = isGainLost ? lowest : first;
+        return DescribeRunaway(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
+    }
+
+    private static Fault? CheckShortened(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var shortened = rounds.Count(round => round.Shortened > 0);
+        if (shortened == 0)
+            return null;
+        var what = $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
+            + "job.secure-aggregation.range and was shortened. "
+            + $"Beyond the range: {NameTensors(job, rounds, areStatistics: false)}.";
+        if (job.Model.IsScript)
+            return new Fault(TrainingFaults.UpdatesShortened, what, "job.secure-aggregation.range",
+                "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
+                    + "the script's inputs, or raise job.secure-aggregation.range.");
+        if (rounds.Count < MinRounds || shortened <= rounds.Count / 2)
+            return null;
+        return new Fault(TrainingFaults.UpdatesShortened, what, "job.training",
+            $"{DivergenceAdvice.Checks} 3. Only if both are right, raise job.secure-aggregation.range.");
+    }
+
+    private static Fault? CheckStatistics(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var names = NameTensors(job, rounds, areStatistics: true);
+        if (names.Length == 0)
+            return null;
+        return new Fault(TrainingFaults.StatisticsBeyondRange,
+            $"A hospital cut running statistics to {ModelBound.Weight:0e0}: {names}.", "job.model.statistics",
+            "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
+    }
+
+    private static Fault? CheckCap(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (job.Job.Participation.Fraction < 1)
+            return null;
+        var cap = job.SecureAggregation.WeightCap;
+        var counted = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
+        return cap >= DefaultCap && counted > cap && counted < 0.99 * job.Patients
+            ? new Fault(TrainingFaults.WeightCapped,
+                $"No round counted all of the job's {job.Patients:#,0} patients. Probably a "
+                    + $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then "
+                    + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
+                "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")
+            : null;
+    }
+
+    private static Fault? CheckSkippedRows(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (!job.Model.IsNetwork || job.Job.Patients > 0 || job.Job.Participation.Fraction < 1)
+            return null;
+        var complete = rounds.Where(round => round is { Dropped.IsEmpty: true, Failed: 0 });
+        if (complete.Min(round => (long?)round.TotalWeight) is not { } counted || counted >= job.Patients)
+            return null;
+        var orCap = counted >= job.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
+        return new Fault(AnalysisFaults.RowsLeftOut,
+            $"A round left out up to {Math.Ceiling(100 - 100.0 * counted / job.Patients):0} % of the rows, because "
+            + $"their loss or gradient was not finite{orCap}.", "job.model",
+            "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
+    }
+
+    // The scale suits the job's rows. A script may name far fewer patients as its weight.
+    private static Fault? CheckRounding(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (job.Model.IsBuiltIn)
+            return null;
+        var step = rounds.Select(round => MeasureRoundingStep(job, round)).DefaultIfEmpty().Max();
+        if (step <= MaxRoundingStep)
+            return null;
+        return new Fault(TrainingFaults.UpdatesRounded,
+            FormattableString.Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
+            "job.secure-aggregation.ring-bits",
+            "If the training needs smaller steps, as fine-tuning does, set job.secure-aggregation.ring-bits = 64.");
+    }
+
+    // The step of a hospital with the round's average weight.
+    private static double MeasureRoundingStep(TrainingJob job, RoundRecord round)
+    {
+        var cohort = round.Included.Length + round.Dropped.Length;
+        var encoding = TrainingEncoding.Choose(job, cohort);
+        return round.Included.Length / (encoding.Scale * round.TotalWeight);
+    }
+
+    // Empty if no tensor of this kind exceeded its range.
+    private static string NameTensors(TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
+    {
+        var beyond = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
+        var names = job.Model.Layout.Tensors
+            .Where(tensor => tensor.IsStatistic == areStatistics && beyond.Contains(tensor.Name))
+            .Select(tensor => $"'{UntrustedText.Safe(tensor.Name)}'").ToList();
+        return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? " and others" : "");
+    }
+
+    private static Fault DescribeRunaway(TrainingJob job, string what) => job.Model.IsScript
+        ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ChecksOfScripts)
+        : new Fault(
+            TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", DivergenceAdvice.Checks);
+
+    private static double Median(double[] values)
+    {
+        Array.Sort(values);
+        return values[values.Length / 2];
+    }
+}

@@ -1,0 +1,64 @@
+using System.Runtime.CompilerServices;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Describe;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>One sum gives the centres, scales and fills of a design matrix. A decided job needs none.</summary>
+/// <param name="formula">Without its small groups. Null for a script or a network.</param>
+internal sealed class FeatureScalingStage(TrainingJob job, CohortCountStage cohort, Formula? formula) : IAnalysis
+{
+    private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _questions = [];
+
+    public AnalysisLimits Limits { get; } = job.IsDecided ? new(0) : new(MaxRounds: 1) { Sums = [MomentSums.Sums] };
+
+    public MaxVectorLengths MaxVectorLengths =>
+        job.IsDecided ? default : new(new FeatureMoments(job.Model.Design).Length);
+
+    public AnalysisState Start(AnalysisState before)
+    {
+        var counts = cohort.Read(before);
+        var small = new SmallCounts(job.Job.MinimumCount);
+        return before.With(new PreparedInputs(
+            (long)counts.Used, (long)counts.Rows, small.IsSmall(counts.HeldOut), small.IsSmall(counts.Validation))
+        {
+            Design = job.IsDecided && formula is not null ? job.Model.Design.LeaveOutSmallGroups(formula) : null,
+            RareGroup = counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
+        });
+    }
+
+    public Step? NextStep(AnalysisState state)
+    {
+        if (job.IsDecided || state.Sums > 0)
+            return null;
+        var moments = Plan(state);
+        var question = TableQuestion.AskForCounts(moments.Length, own => moments.Sum(cohort.Selection.Apply(own)));
+        return job.Ask("prepare", question);
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var notes = new List<ChangeNote>();
+        var decided = Plan(state).Decide([.. sum.Totals], job.Job, notes);
+        if (decided.Matrix.HasNoTerms && decided.Files.IsEmpty)
+            notes.Add(new ChangeNote("No input is left, so the model predicts the same for all patients.", []));
+        return state.With(state.Find<PreparedInputs>()! with { Design = decided, Notes = [.. notes] });
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result) => state.Find<PreparedInputs>()!.Notes
+        .Aggregate(result, (soFar, note) => soFar.Warn(AnalysisFaults.InputsChanged, note.Text, note.Variables));
+
+    // Every hospital of a simulation asks.
+    private FeatureMoments Plan(AnalysisState state) => _questions.GetValue(state.Find<PreparedInputs>()!,
+        _ => new FeatureMoments(ChooseTerms(state)));
+
+    private ModelDesign ChooseTerms(AnalysisState state) =>
+        formula is null ? job.Model.Design : job.Model.Design.Restrict(formula, cohort.Read(state).ListLevels);
+}

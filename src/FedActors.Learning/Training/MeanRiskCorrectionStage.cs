@@ -1,0 +1,156 @@
+//  Calibration in the large, with noise
+//      The clip shortens the gradients of surprising patients, so a rare outcome gets too low a risk. Two steps of
+//      Newton's method on the intercepts make the mean predicted risk of each class equal to its share.
+//  Vector:   a patient adds outcome - risk for each class, and the product of her risks for each pair of classes. The
+//            products add up to the curvature. Yes or no counts as two classes.
+//  Noise:    a normal prior keeps the intercepts where the sum is mostly noise.
+//  Source:   Van Calster et al., BMC Med. 2019;17:230.
+
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Numerics;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Moves the intercepts of a model of risks. The order of the patients stays as it is.</summary>
+internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
+{
+    // With these weights, a patient's vector has a length of at most 1.
+    private const double ErrorWeight = 0.707;
+    private const double ProductWeight = 2;
+
+    // In log odds, for each class.
+    private const double PriorDeviation = 0.4;
+    private const double MaxMove = 0.75;
+
+    public AnalysisLimits Limits => field ??= job.Budget!.Disclose(
+        "the differences of observed and predicted risks, with noise", Parts.Length, Parts.DefaultIfEmpty().Max());
+
+    public MaxVectorLengths MaxVectorLengths => new(Parts.Length == 0 ? 0 : Length);
+
+    private int[] Parts => job.Budget!.MeanRiskParts;
+
+    private bool IsBinary => job.Model.Outcome == OutcomeKind.Binary;
+
+    private int Classes => IsBinary ? 2 : job.Model.Classes.Length;
+
+    private int Length => Classes + Classes * (Classes - 1) / 2;
+
+    public Step? NextStep(AnalysisState state)
+    {
+        if (state.Sums >= Parts.Length)
+            return null;
+        var question = ModelQuestion.CreateForPredictions(
+            EstimatedFeatures.Complete(job, state), state.Weights, Length, model => new RiskErrors(model));
+        return job.Ask(state, "calibrate", Parts[state.Sums], question);
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var moves = FindMoves(sum);
+        var model = state.Weights.As(job.Model.Layout);
+        var weights = model.Parameters.ToArray();
+        var intercepts = weights.AsSpan(job.Model.FindIntercepts()!.Value);
+        for (var k = 0; k < intercepts.Length; k++)
+            intercepts[k] += IsBinary ? moves[1] - moves[0] : moves[k];
+        var uncertainty = Interval.Reach * state.Find<NoisyCounts>()!.Divide(sum).Noise / ErrorWeight;
+        state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty));
+        return state with { Weights = GlobalModel.Of(weights, model.State, job.Model.Element) };
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        if (FindObstacle() is { } obstacle)
+            return result.Warn(AnalysisFaults.NoiseCaveat,
+                $"Clipping often makes the risks too low or too high. They were not corrected, because {obstacle}.");
+        if (state.Find<MeanRisk>() is not { } found)
+            return result;
+        return result.Explain("Two sums with noise have moved the intercept towards the observed risk of the training "
+            + "patients (calibration in the large). Because of their noise, the mean predicted risk can still be off "
+            + $"by about {Math.Ceiling(100 * found.Uncertainty):0} in 100 patients.");
+    }
+
+    private string? FindObstacle()
+    {
+        if (job.Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class))
+            return null;
+        if (Classes > TrainingBudget.MaxCorrectedClasses)
+            return $"the model has more than {TrainingBudget.MaxCorrectedClasses} classes";
+        return job.Model.FindIntercepts() is null ? "the network's last layer has no bias that trains" : null;
+    }
+
+    // A rare risk grows exponentially with its intercept, so Newton's step would overshoot. Two classes move by half of
+    // the step each.
+    private static double Damp(double move) =>
+        double.CopySign(Math.Min(MaxMove, PortableMath.Log(1 + 2 * Math.Abs(move)) / 2), move);
+
+    // The errors are curvature * moves + noise. This is the posterior mean of the moves.
+    private double[] FindMoves(DecryptedSum sum)
+    {
+        var classes = Enumerable.Range(0, Classes).ToArray();
+        var curvature = ReadCurvature(sum);
+        var prior = sum.Noise / ErrorWeight / PriorDeviation;
+        var equations = new Cholesky(Square, classes, tolerance: 1e-12);
+        var right = Array.ConvertAll(classes, k => classes.Sum(j => curvature[k, j] * sum.Totals[j] / ErrorWeight));
+        return Array.ConvertAll(equations.Solve(right), Damp);
+
+        double Square(int row, int column) =>
+            classes.Sum(k => curvature[row, k] * curvature[k, column]) + (row == column ? prior * prior : 0);
+    }
+
+    private double[,] ReadCurvature(DecryptedSum sum)
+    {
+        var curvature = new double[Classes, Classes];
+        var at = Classes;
+        for (var first = 0; first < Classes; first++)
+        {
+            for (var second = 0; second < first; second++)
+            {
+                var product = Math.Max(0, sum.Totals[at++] / ProductWeight);
+                curvature[first, second] = curvature[second, first] = -product;
+                curvature[first, first] += product;
+                curvature[second, second] += product;
+            }
+        }
+        return curvature;
+    }
+
+    private sealed record RiskErrors(IRowPredictor Model) : IPatientQuery
+    {
+        public int ScratchLength => Model.ScratchLength;
+
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                var prediction = Model.Predict(row, patient.Scratch);
+                Add(row, prediction is [var risk] ? [1 - risk, risk] : prediction, vector);
+            }
+        }
+
+        private static void Add(PatientRow row, ReadOnlySpan<double> risks, Span<double> vector)
+        {
+            var at = risks.Length;
+            for (var first = 0; first < risks.Length; first++)
+            {
+                var outcome = row.Outcome == first ? 1 : 0;
+                vector[first] += row.Weight * ErrorWeight * (outcome - risks[first]);
+                for (var second = 0; second < first; second++)
+                    vector[at++] += row.Weight * ProductWeight * risks[first] * risks[second];
+            }
+        }
+    }
+
+    /// <param name="Uncertainty">Half the width of the 95 % interval of a mean risk, from the noise alone.</param>
+    [StatePart("mean-risk")]
+    private sealed record MeanRisk(double Uncertainty);
+}

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Networks;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Adds to a result what the records of a training's rounds show.</summary>
+public static class TrainingDiagnostics
+{
+    /// <summary>Adds the training curve, the participation of each hospital, and warnings.</summary>
+    /// <param name="job">With its inputs decided.</param>
+    /// <param name="rounds">All committed rounds of the job.</param>
+    public static JobResult AddTo(JobResult result, TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var iterations = RoundRecord.ListIterations(rounds);
+        if (iterations.IsEmpty)
+            return result;
+
+        var summary =
+            new TrainingSummary(job.Training.Name, iterations.Length, job.Training.Penalty, job.Job.Terms.Seed);
+        var included = RoundSummary.CountRounds(iterations);
+        var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
+        result = result.WithTraining(summary)
+            .Add(TraceTraining(job, iterations, rounds.ListEvaluations()))
+            .Add(ParticipationRow.Table.Write(rows));
+        result = WarnOfOtherCount(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
+
+        if (job.Model.IsNetwork && job.HasNoise)
+            result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
+                + $"{NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");
+
+        foreach (var fault in ConvergenceCheck.ListWarnings(job, iterations))
+            result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
+        var sampleSize = SampleSizeCheck.Measure(job, RoundSummary.CountInvited(rounds));
+        if (sampleSize?.Verdict != SampleSizeVerdict.TooFew || result.Metrics is not null)
+            return result;
+        return result.Warn(AnalysisFaults.NoiseCaveat, "The hospitals have not tested the model, and the patients were "
+            + $"very few for {sampleSize.Weights:#,0} weights with this noise. Test the model before any use.");
+    }
+
+    private static JobResult WarnOfOtherCount(JobResult result, RoundRecord counted, List<string> trainers)
+    {
+        var names = counted.Included.Select(hospital => $"{hospital}").ToHashSet();
+        if (counted.Iteration > 0 || names.SetEquals(trainers))
+            return result;
+        var sentence = "The numbers of patients are not those of the training. They were counted at "
+            + $"{TruncatedList.Of(names.Order(StringComparer.Ordinal))}, but {TruncatedList.Of(trainers)} trained the model.";
+        return result.Explain(sentence).Warn(JobFaults.HospitalsAbsent, sentence);
+    }
+
+    // A round has the loss of the model that it starts from. All points have the same metric: the first declared one
+    // that has a value, under its own name, or else the first metric of the target.
+    private static ResultCurve TraceTraining(
+        TrainingJob job, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
+    {
+        var declared = job.Evaluation.Metrics
+            .FirstOrDefault(metric => tests.Values.Any(test => test.FindOwn(metric) is not null));
+        var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);
+
+        var column = declared?.Name ?? TrainingPoint.FirstMetric;
+        var points = new List<TrainingPoint>();
+        foreach (var (round, loss) in rounds.Select(record => record.Loss).Append(double.NaN).Index())
+        {
+            var test = tests.GetValueOrDefault(round);
+            var metric = new NamedValue(column, test?.Of(shown) ?? double.NaN);
+            if (double.IsFinite(loss) || test is not null)
+                points.Add(new TrainingPoint(round, loss, metric));
+        }
+
+        return TrainingPoint.Curve.Write(points);
+    }
+}

@@ -1,0 +1,159 @@
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Records;
+using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.Node.Hosting;
+
+/// <summary>
+/// Follows a hospital's records, which the officer's commands write from other processes. It logs each decision, also
+/// those from the time when the node was stopped, and lets the agent announce each new head.
+/// </summary>
+internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock, ILogger<StudyLogWatcher> log)
+    : IHostedService, IAsyncDisposable
+{
+    // A job adds releases all the time. They are announced when it has rested, and otherwise after so many looks. An
+    // announcement between two rounds could delay the next offer by a round trip.
+    private const int IdlePolls = 8;
+    private const int MaxPollsForReleases = 20;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    private readonly RuleChangeMonitor _rules = new(hospital.Started, hospital.StudyLog, clock);
+    private readonly Lock _looking = new();
+    private Timer? _timer;
+    private FileSystemWatcher? _watcher;
+    private StudyLog? _studyLog;
+    private long _releasedBytes;
+    private int _unannouncedPolls;
+    private int _quietPolls;
+    private long _logged;
+    private long _saved;
+    private FaultNumber? _problem;
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _logged = _saved = hospital.StudyLog.Logged.Read();
+        Look();
+        // This timer measures no time of the federation, so it does not follow the node's clock.
+        _timer = new Timer(_ => Look(), null, Interval, Interval);
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_timer is null)
+            return;
+        await _timer.DisposeAsync();
+        _watcher?.Dispose();
+        SaveBookmark();
+    }
+
+    // A job may wait for the officer, so the hub hears of each entry at once. The timer finds the entries that the
+    // operating system does not report, as on a network drive.
+    private FileSystemWatcher? TryWatch(string file)
+    {
+        var watcher = new FileSystemWatcher { Filter = Path.GetFileName(file), NotifyFilter = NotifyFilters.Size };
+        watcher.Changed += (_, _) => hospital.Announce();
+        try
+        {
+            watcher.Path = Path.GetDirectoryName(file)!;
+            watcher.EnableRaisingEvents = true;
+            return watcher;
+        }
+        catch (Exception e) when (e is IOException or ArgumentException or UnauthorizedAccessException)
+        {
+            watcher.Dispose();
+            return null;
+        }
+    }
+
+    // A disk that hangs must not collect threads.
+    private void Look()
+    {
+        if (!_looking.TryEnter())
+            return;
+        try
+        {
+            SaveBookmark();
+            NoteRules();
+            var studyLog = hospital.StudyLog.Read();
+            var isNewStudyLog = !ReferenceEquals(studyLog, _studyLog);
+            _studyLog = studyLog;
+            if (isNewStudyLog)
+            {
+                // The first entry creates the folder.
+                _watcher ??= TryWatch(hospital.StudyLog.LinesPath);
+                LogDecisions();
+            }
+            if (AreReleasesDue() || isNewStudyLog)
+                hospital.Announce();
+        }
+        finally
+        {
+            _looking.Exit();
+        }
+    }
+
+    // The logger writes later, on its own thread. So the bookmark follows one look behind: a crash may repeat a line.
+    private void SaveBookmark()
+    {
+        if (_saved != _logged && hospital.StudyLog.Logged.TryWrite(_logged))
+            _saved = _logged;
+    }
+
+    private void NoteRules()
+    {
+        try
+        {
+            _rules.NoteChange();
+            _problem = null;
+        }
+        catch (FaultException e)
+        {
+            if (_problem != e.Faults[0].Number)
+                log.LogWarning("A change of the policy or the opt-outs cannot be noted yet: {Fault}", e.Faults[0]);
+            _problem = e.Faults[0].Number;
+        }
+    }
+
+    private void LogDecisions()
+    {
+        var decisions = hospital.StudyLog.ListDecisions().ToList();
+        if (_logged != 0 && decisions.Count > 0 && !decisions.Exists(one => one.Entry == _logged))
+        {
+            log.LogWarning("The book has no decision in entry {Entry}, which was logged last. So all decisions are "
+                + "logged again", _logged);
+            _logged = 0;
+        }
+        foreach (var (entry, at, account, note) in decisions.Where(one => one.Entry > _logged))
+        {
+            log.LogInformation(
+                "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "
+                    + "entry {Entry} of the book",
+                note.Kind, UntrustedText.Safe(note.Subject), Name(note.Officer), Name(account), $"{at:u}", entry);
+            _logged = entry;
+        }
+
+        static string Name(string? text) => string.IsNullOrEmpty(text) ? "none" : UntrustedText.Safe(text);
+    }
+
+    private bool AreReleasesDue()
+    {
+        var bytes = hospital.Releases.CountBytes();
+        var hasGrown = bytes != _releasedBytes;
+        _releasedBytes = bytes;
+        if (!hasGrown && _unannouncedPolls == 0)
+            return false;
+        _unannouncedPolls++;
+        _quietPolls = hasGrown ? 0 : _quietPolls + 1;
+        if (_quietPolls < IdlePolls && _unannouncedPolls < MaxPollsForReleases)
+            return false;
+        _unannouncedPolls = 0;
+        return true;
+    }
+}

@@ -1,0 +1,19 @@
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+
+namespace FedActors.Node.Monitoring;
+
+/// <summary>Checks the free space for the data folder.</summary>
+internal sealed class DiskHealthCheck(NodeOptions options) : FaultHealthCheck
+{
+    protected override Task FindFaultsAsync(List<Fault> faults, CancellationToken cancellationToken)
+    {
+        var free = new DriveInfo(options.Data).AvailableFreeSpace;
+        if (free < StorageDiagnostics.MinFreeBytes)
+            faults.Add(new Fault(
+                RuntimeFaults.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", options.Data,
+                "Free some disk space. The node then continues by itself."));
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+
+namespace FedActors.Protocol.Identity;
+
+/// <summary>
+/// The ECDSA P-256 public key of a hospital or of the coordinator. Two values with the same key are equal. The class is
+/// thread-safe.
+/// </summary>
+public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
+{
+    // The platform's key objects are not thread-safe, and creating one takes as long as two verifications. So unused
+    // ones are kept for the next call.
+    private readonly ConcurrentBag<ECDsa> _idle = [];
+
+    // Only in a simulation: the last signatures of the private key, which is in the same process.
+    private readonly Signed?[] _signed = new Signed?[16];
+    private int _next;
+
+    private SigningPublicKey(P256Point point) => Point = point;
+
+    public P256Point Point { get; }
+
+    /// <summary>Names the key. A new certificate for the same key does not change it.</summary>
+    public Digest Hash => Digest.Of(Point.Span);
+
+    /// <summary>The platform imports the key only when it is first used, because a roster can have thousands.</summary>
+    /// <exception cref="ArgumentException">The point is the default value.</exception>
+    public static SigningPublicKey Of(P256Point point) => point.Span.IsEmpty
+        ? throw new ArgumentException("Not a P-256 public key.", nameof(point))
+        : new SigningPublicKey(point);
+
+    /// <summary>The public part of a key, for example from a certificate.</summary>
+    /// <exception cref="ArgumentException">The key is not a P-256 key.</exception>
+    public static SigningPublicKey Of(ECDsa key) =>
+        Of(P256Point.Of(key.ExportParameters(includePrivateParameters: false)));
+
+    /// <param name="point">X || Y, 64 bytes.</param>
+    public static bool TryParse(ReadOnlySpan<byte> point, [NotNullWhen(true)] out SigningPublicKey? key)
+    {
+        key = P256Point.TryParse(point, out var parsed) ? Of(parsed) : null;
+        return key is not null;
+    }
+
+    /// <summary>
+    /// Whether <paramref name="signature"/> was made with this key for <paramref name="statement"/>, the SHA-256 of a
+    /// canonical encoding.
+    /// </summary>
+    public bool Verifies(Digest statement, Signature signature)
+    {
+        if (signature.Span.Length != Signature.Size)
+            return false;
+        if (_next > 0 && Array.IndexOf(_signed, new Signed(statement, signature)) >= 0)
+            return true;
+        Span<byte> hash = stackalloc byte[Digest.Size];
+        statement.CopyTo(hash);
+        if (!_idle.TryTake(out var key))
+            key = ECDsa.Create(Point.ToParameters());
+        try
+        {
+            return key.VerifyHash(hash, signature.Span, DSASignatureFormat.IeeeP1363FixedFieldConcatenation);
+        }
+        finally
+        {
+            _idle.Add(key);
+        }
+    }
+
+    public bool Equals(SigningPublicKey? other) => other is not null && Point == other.Point;
+
+    public override bool Equals(object? obj) => Equals(obj as SigningPublicKey);
+
+    public override int GetHashCode() => Point.GetHashCode();
+
+    public override string ToString() => $"P-256 key {Hash.ToString()[..16]}";
+
+    /// <summary>For a simulation: makes the public key recognise a signature, so that nobody computes again whether it
+    /// is valid.</summary>
+    internal void Recognise(Digest statement, Signature signature) =>
+        _signed[(uint)Interlocked.Increment(ref _next) % _signed.Length] = new Signed(statement, signature);
+
+    private sealed record Signed(Digest Statement, Signature Signature);
+}

@@ -1,0 +1,40 @@
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Keys;
+
+/// <summary>The key to which hospitals encrypt progress and results for one person. The person signs it, and the
+/// members file carries it. So neither the office nor the hub can swap it.</summary>
+public sealed record RecipientKey(HybridPublicKey Key, Signature Signature)
+{
+    private const int MaxTextLength = 2000;
+
+    public static RecipientKey Sign(HybridPublicKey key, SigningKey owner) => new(key, owner.Sign(Describe(key)));
+
+    /// <summary>Reads <see cref="ToText"/>. Null if the text is not such a key. No signature is checked.</summary>
+    public static RecipientKey? Parse(string text)
+    {
+        if (text.Split('.') is not [var curve, var lattice, var signature] || text.Length > MaxTextLength)
+            return null;
+        try
+        {
+            var key = new HybridPublicKey(Decode(curve), Decode(lattice));
+            return new RecipientKey(key, new Signature(Decode(signature).Span));
+        }
+        catch (Exception e) when (e is FormatException or ArgumentException)
+        {
+            return null;
+        }
+
+        static ByteString Decode(string part) => ByteString.Own(Convert.FromBase64String(part));
+    }
+
+    /// <summary>Both keys and the signature in Base64, with dots between them.</summary>
+    public string ToText() => string.Join('.',
+        Convert.ToBase64String(Key.Curve.Span),
+        Convert.ToBase64String(Key.Lattice.Span),
+        Convert.ToBase64String(Signature.Span));
+
+    public bool IsSignedBy(SigningPublicKey owner) => owner.Verifies(Describe(Key), Signature);
+
+    private static Digest Describe(HybridPublicKey key) => key.WriteTo(new CanonicalWriter("FA/reader/v1")).Seal();
+}

@@ -1,0 +1,21 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>
+/// Why a hospital answers a job: a named person signed it, within a study that the hospital approved.
+/// </summary>
+/// <param name="Study">The version that the job names.</param>
+/// <param name="Snapshot">The SHA-256 of the study's rows. It never leaves the hospital.</param>
+public sealed record JobAuthorization(SignedStudy Study, SignedJob Job, Digest Snapshot)
+{
+    /// <summary>The public name of these rows.</summary>
+    public SnapshotName SnapshotName { get; init; } = SnapshotName.None;
+
+    /// <summary>The people who may read the result now. An amendment can have changed them.</summary>
+    public ImmutableArray<string> Readers { get; init; } = Study.Plan.People;
+
+    /// <summary>Whether a session under the other authorization of this job can go on.</summary>
+    public bool IsSameAs(JobAuthorization other) => Snapshot == other.Snapshot && Readers.SequenceEqual(other.Readers);
+}

@@ -1,0 +1,127 @@
+using FedActors.Core.Results;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Reports.Cards;
+
+/// <summary>The sentences and tables that only a model card has. Each follows from published results.</summary>
+internal sealed class ModelCardText(ModelCardView card)
+{
+    private JobResult Result => card.Report.Result;
+
+    private ModelMetadata Model => card.Report.Model!;
+
+    private TargetPlan Target => Model.Design.Target;
+
+    private string TargetName => $"“{Result.Label(Target.Name)}”";
+
+    private bool HasNoise => Result.Privacy.Epsilon is not null;
+
+    /// <summary>What the model gives for one patient.</summary>
+    public string DescribeOutput() => Model.Outcome switch
+    {
+        OutcomeKind.Binary => $"The model gives the probability of {TargetName}.",
+        OutcomeKind.Class => $"The model gives a probability for each class of {TargetName}: {NameClasses()}. "
+            + "Its answer is the most probable class.",
+        OutcomeKind.Labels => $"The model gives a probability for each of these labels: {NameClasses()}.",
+        OutcomeKind.Real => $"The model estimates {TargetName}{(Target.Unit is { } unit ? $", in {unit}" : "")}.",
+        OutcomeKind.Survival when Result.Horizon is { } horizon => $"The model gives the risk of {TargetName} until "
+            + $"“{Result.Label(Target.Time)}” is {ResultText.Short(horizon)}.",
+        OutcomeKind.Survival => $"The model gives the relative hazard of {TargetName}, and no absolute risk.",
+        _ when Model.Network?.Mask is { } mask =>
+            $"The model gives each pixel’s probability of lying in the mask “{Result.Label(mask.Column)}”.",
+        _ => "The job names no outcome. The script decides what the model gives.",
+    };
+
+    public string DescribePrivacy() => Result.Privacy is { Epsilon: { } epsilon } privacy
+        ? $"Differential privacy with ε ≤ {ResultText.Bound(epsilon)} and δ ≤ {ResultText.Bound(privacy.Delta ?? 0)}, "
+            + $"for one patient. {privacy.Caveat}"
+        : "No differential privacy, and so no ε. The model may reveal information about a training patient.";
+
+    /// <summary>Who may have trained the model. A filter can leave a hospital without patients.</summary>
+    public string DescribeSources()
+    {
+        var hospitals = $"The job ran at {ResultText.Enumerate(Result.Hospitals)}.";
+        var training = Result.CountTrainingHospitals();
+        if (training >= Result.Hospitals.Length)
+            return hospitals;
+        var names = Result.FindOtherTrainers() is { } trainers ? $": {ResultText.Enumerate(trainers)}" : "";
+        return $"{hospitals} Only {training} of them trained the model{names}.";
+    }
+
+    /// <summary>One row for each input. The numbers of an encoder share a row.</summary>
+    public TextTable TabulateInputs()
+    {
+        var encoded = Model.Encoders.SelectMany(one => one.Columns).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var inputs = Model.Design.Columns
+            .Where(input => !encoded.Contains(input.Name))
+            .Select(string[] (input) => [NameInput(input.Name), DescribeValues(input)]);
+        var images = Model.Encoders.Select(string[] (one) =>
+            [one.NameColumns(), $"{ResultText.Plural(one.Columns.Length, "number")} of an image, from the encoder"]);
+        var files = Model.Network?.Images.Select(string[] (one) => [NameInput(one.Column), DescribeImage(one)]) ?? [];
+        return new TextTable("predictors", "Predictors", ["Input", "Unit or values"], [.. files, .. inputs, .. images]);
+    }
+
+    public IEnumerable<string> ListLimits()
+    {
+        yield return "The model is a research result. It is not approved for patient care.";
+        if (card.Report.IsSimulation)
+            yield return "This was a simulation: all hospitals ran on one computer.";
+        foreach (var limit in ListLimitsOfTests())
+            yield return limit;
+        if (Model.Outcome == OutcomeKind.Class)
+            yield return $"The model knows only {NameClasses()}. It names one of them for every patient, also for one "
+                + "who belongs to none.";
+        if (Model.Outcome is not (OutcomeKind.Real or OutcomeKind.Nothing))
+            yield return "The predictions reflect how frequent the outcome was in the training. Check their "
+                + "calibration before you use them in another population.";
+        if (Model.Design.Columns.Any(input => StudyPlan.IsHospital(input.Name)))
+            yield return "The hospital is an input, so the model predicts only for the hospitals that trained it.";
+        if (Result.SmallCounts.Minimum > 1)
+            yield return Result.SmallCounts.Explanation;
+        if (HasNoise)
+            yield return "The weights contain noise for privacy. The same job would give another model each time.";
+    }
+
+    private IEnumerable<string> ListLimitsOfTests()
+    {
+        if (Result.Metrics is null)
+            yield return "The job that trained the model did not test it.";
+        else if (Result.Evaluation is { HeldOut: false })
+            yield return "The job tested the model on its training patients, so these figures are too good.";
+        else
+            yield return "The job’s own test is an internal validation: its patients come from the hospitals that "
+                + "trained the model. The model can be worse at another hospital.";
+        if (card.LaterTests.IsEmpty)
+            yield return "This card has no external validation of this model.";
+    }
+
+    private static string DescribeImage(ImageColumn image)
+    {
+        var size = $"an image with {ResultText.Plural(image.Shape[0], "channel")}, "
+            + $"resized to {string.Join(" × ", image.Shape.Skip(1))}";
+        return image.FindWindow() is var (low, high)
+            ? $"{size}, with a window from {NumberText.Of(low)} to {NumberText.Of(high)}"
+            : size;
+    }
+
+    private string NameClasses() =>
+        ResultText.Enumerate(Model.Classes.Select(name => Result.NameValue(Target.Name, name)));
+
+    private string NameInput(string column) =>
+        Result.Label(column) == column ? column : $"{Result.Label(column)} ({column})";
+
+    private string DescribeValues(DeclaredColumn input)
+    {
+        if (input.Type == ColumnType.Category)
+            return string.Join(", ", Model.Design.ListValues(input).Select(one => Result.NameValue(input.Name, one)));
+        if (input.Type == ColumnType.Boolean)
+            return "yes or no";
+        return input.Unit.Length > 0 ? input.Unit : "no unit is declared";
+    }
+}

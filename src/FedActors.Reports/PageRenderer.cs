@@ -1,0 +1,81 @@
+using System.Text.Encodings.Web;
+using System.Text.Unicode;
+using FedActors.Core.Results;
+using FedActors.Learning.Adaptation;
+using FedActors.Learning.Models;
+using FedActors.Reports.Cards;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Consoles;
+using FedActors.Reports.Layout;
+using FedActors.Reports.Manuscripts;
+using FedActors.Reports.Papers;
+using FedActors.Reports.Sections;
+using FedActors.Tables.Patients;
+using Microsoft.AspNetCore.Components;
+using Microsoft.AspNetCore.Components.Web;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace FedActors.Reports;
+
+/// <summary>Renders reports. A page is one file: it runs no script and loads nothing from a network.</summary>
+public static class PageRenderer
+{
+    private static string FigureStyle => field ??= EmbeddedFiles.Read("figure.css");
+
+    /// <summary>The report of a job.</summary>
+    public static string Render(ReportView view) => Render<Report>(view);
+
+    /// <summary>The report of a federation's result.</summary>
+    public static string Render(JobResult result) => Render(new ReportView(result, DataDescription.None));
+
+    /// <summary>The card of a trained model.</summary>
+    public static string Render(ModelCardView view) => Render<ModelCard>(view);
+
+    /// <summary>The report of a whole study.</summary>
+    public static string Render(StudyPaper view) => Render<StudyReport>(view);
+
+    /// <summary>A figure as a file of SVG. Its colours are plain, because drawing programs know no CSS variables.
+    /// </summary>
+    public static string Render(Figure figure)
+    {
+        var picture = Render<Drawing>(figure).Trim();
+        var start = picture.IndexOf('>', StringComparison.Ordinal);
+        return $"{picture[..start]} xmlns=\"http://www.w3.org/2000/svg\"><style>{FigureStyle}</style>{picture[(start + 1)..]}\n";
+    }
+
+    /// <summary>A hospital's page about its own images.</summary>
+    public static string Render(LocalImageEvaluation view) => Render<ImagesReport>(view);
+
+    /// <summary>The model card of an adapted model.</summary>
+    public static string Render(AdaptedModel view) => Render<AdaptedCard>(view);
+
+    /// <summary>Loads the code for results and reports on another thread, while the caller runs a job.</summary>
+    /// <param name="model">Null if the job trains none.</param>
+    public static void WarmUp(ModelMetadata? model) => _ = Task.Run(() =>
+    {
+        var empty = new JobResult("warm-up", "none", []);
+        empty.ToBytes();
+        Render(new ReportView(empty, DataDescription.None) { Model = model });
+    });
+
+    /// <summary>A page of a console.</summary>
+    public static string Render(PageFrame frame) => Render<Shell>(frame);
+
+    private static string Render<TPage>(object view) where TPage : IComponent
+    {
+        using var renderer = new HtmlRenderer(new Services(), NullLoggerFactory.Instance);
+        var parameters = ParameterView.FromDictionary(new Dictionary<string, object?> { ["View"] = view });
+        // No component awaits anything, so the task is complete when the call returns.
+        var rendering = renderer.Dispatcher.InvokeAsync(async () =>
+            (await renderer.RenderComponentAsync<TPage>(parameters)).ToHtmlString());
+        // Signs stay on their number's line.
+        return rendering.GetAwaiter().GetResult().Replace(" %", "\u00a0%").Replace("&lt; ", "&lt;\u00a0");
+    }
+
+    // The default encoder would write letters such as ε as numbers.
+    private sealed class Services : IServiceProvider
+    {
+        public object? GetService(Type serviceType) =>
+            serviceType == typeof(HtmlEncoder) ? HtmlEncoder.Create(UnicodeRanges.All) : null;
+    }
+}

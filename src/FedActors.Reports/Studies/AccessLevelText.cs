@@ -1,0 +1,203 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Reports.Studies;
+
+/// <summary>Says whom a study trusts, and what it can reveal. Each sentence about privacy on an approval page and in a
+/// dossier is written here, from the study's record. None is a fixed promise.</summary>
+/// <param name="jobs">All jobs that count towards the level.</param>
+/// <param name="minCount">The <c>minimum-count</c> of the hospital's policy.</param>
+/// <param name="colluders">The most hospitals that may help the hub, in the weakest noise that the policy allows.
+/// </param>
+public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> jobs, long minCount, int colluders)
+{
+    /// <summary>The first words of the heading of <see cref="Describe"/>.</summary>
+    public const string Heading = "Access level";
+
+    /// <summary>The risk that remains in each job with differential privacy.</summary>
+    public const string SideChannels = "Differential privacy covers neither the duration nor the failure of a job. "
+        + "The researchers and the hub see both. Your node does the same work for every "
+        + "patient. That makes a crafted difference in time small, but not zero. A job that is slower, or fails, only "
+        + "if one patient has a certain value can reveal that value for almost no epsilon. So check whether a job's "
+        + "filter or variables single out few patients.";
+
+    // Each exact figure is an equation about the patients. A review has read rows from results of this size.
+    private const int ManyFigures = 1000;
+
+    public StudyAccess Access { get; } = StudyAccess.Derive(plan, jobs, minCount);
+
+    private ImmutableArray<HospitalId> Hospitals => plan.Hospitals;
+
+    private bool HasExactSums => Access.Level > AccessLevel.Private;
+
+    private bool ExploresHospitals => plan.ListsHospital() && (plan.Explore.Jobs > 0 || plan.UnplannedJobs > 0);
+
+    private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
+
+    private string Colluding => colluders == 1 ? "at most 1 hospital helps" : $"at most {colluders} hospitals help";
+
+    /// <summary>The level, what it means, and each special risk.</summary>
+    /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
+    public PageSection Describe(AccessLevelText? before = null)
+    {
+        var known = before?.ListRisks().ToHashSet();
+        var risks = ListRisks().Select(risk => known?.Contains(risk) == false ? MarkAsNew(risk) : risk);
+        if (before is not null && HasExactSums && !before.Hospitals.SequenceEqual(Hospitals))
+            risks = risks.Append(MarkAsNew(new Fact("OTHER HOSPITALS",
+                "Two results without noise, over other hospitals, reveal the totals of those by which they differ.")));
+        List<string> paragraphs = [StateLevel()];
+        if (before is not null && before.Access.Level != Access.Level)
+            paragraphs.Add($"So far, the level was {EnumText.Of(before.Access.Level)}.");
+        if (Access.Level == AccessLevel.Trusted)
+            paragraphs.Add(
+                $"People: {string.Join(", ", plan.People)}. Hospitals: {string.Join(", ", plan.Hospitals)}.");
+        return new PageSection($"{Heading}: {EnumText.Of(Access.Level)}", paragraphs,
+            risks.DefaultIfEmpty(new Fact("Special risks", "None beyond those of this level.")));
+    }
+
+    /// <summary>What an officer must not miss about the study.</summary>
+    public IEnumerable<Fact> ListRisks() => [.. Access.Needs.Select(DescribeNeed).OfType<Fact>(), .. ListRisksOfJobs()];
+
+    public PageSection DescribeReaders() => new("Who can read what", [],
+    [
+        new("Results", "The study's people and hospitals. They may publish them."),
+        new("Totals", HasExactSums
+            ? "The nodes of the study's hospitals. Totals without noise include exact counts, also small ones."
+            : "The nodes of the study's hospitals. Each total has noise."),
+        new("The hub", "It reads the jobs, with any files or score that they bring. Totals and results are encrypted "
+            + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or helps it."),
+        new("One hospital's sums", DescribeOwnSums()),
+    ]);
+
+    public IEnumerable<string> ListRemainingRisks()
+    {
+        if (HasExactSums)
+            yield return "Without noise, a crafted job or a hospital that steers a sum can reveal a patient. So can "
+                + "the difference between two results: between two populations, or through missing values. A reader "
+                + "can derive a small count from an exact estimate, and partner hospitals see event times. No minimum "
+                + "count prevents this.";
+        if (plan.Budget is null)
+            yield break;
+        yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
+            + "any. Spent budget never comes back. Epsilon does not cover jobs without noise, in any study.";
+        yield return SideChannels;
+    }
+
+    /// <summary>What protects the patients in this study.</summary>
+    public IEnumerable<Fact> ListProtections()
+    {
+        if (plan.Budget is { } budget)
+            yield return new("Differential privacy",
+                $"All jobs with noise together stay within {budget}, if {Colluding} the hub.");
+        if (HasExactSums)
+            yield return new("Small counts", plan.MinimumCount > 1
+                ? $"{new SmallCounts(plan.MinimumCount).Explanation} Estimates are exact, so that is no guarantee."
+                : "Results without noise have exact counts, because minimum-count is 1.");
+    }
+
+    private static Fact MarkAsNew(Fact risk) => risk with { Text = $"NEW. {risk.Text}" };
+
+    private static Fact NameRisk(string risk, IReadOnlyCollection<string> jobs, string text) =>
+        new(risk, jobs.Count == 0 ? text : $"{text} This applies to job {string.Join(", job ", jobs)}.");
+
+    private string StateLevel() => Access.Level switch
+    {
+        AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {Colluding} the hub.",
+        AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "
+            + "counts, and partner hospitals see event times. Both can learn about single patients, even whole rows.",
+        _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
+            + "questions beforehand. Approve only if you would give them these rows under a pseudonym.",
+    };
+
+    private Fact? DescribeNeed(AccessRequirement need) => need.Feature switch
+    {
+        AccessFeature.Exploring => NameRisk("EXPLORING", need.Jobs, DescribeExploring()),
+        AccessFeature.TrainingWithoutNoise => NameRisk("TRAINING WITHOUT NOISE", need.Jobs,
+            $"{AnalysisLimits.RowsWarning} It is trained by gradient steps without noise, so its readers may "
+                + "recover every row."),
+        AccessFeature.Script => NameRisk("SCRIPT", need.Jobs,
+            "The researchers' own code reads the patients, and decides what goes into the sums. It can put whole rows "
+                + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
+        AccessFeature.MissingHospitals => NameRisk("MISSING HOSPITALS", need.Jobs,
+            "A sum without noise may lack a hospital, also from the start. The hub and one hospital can then subtract "
+                + "two sums, and so read each hospital's own."),
+        _ => null,
+    };
+
+    private string DescribeExploring() => plan.Explore.Jobs > 0
+        ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without noise may run, and no officer sees them first. "
+            + "A few crafted ones can read whole rows."
+        : "Jobs without noise have run that no officer has seen first. They may have read whole rows.";
+
+    private IEnumerable<Fact> ListRisksOfJobs()
+    {
+        var defaultValue = Math.Max(StudyPlan.DefaultMinimumCount, minCount);
+        if (HasExactSums && plan.MinimumCount < defaultValue)
+            yield return new Fact("SMALL COUNTS",
+                $"Results may show counts and estimates of groups with fewer than {defaultValue} patients. The study has "
+                    + $"minimum-count = {plan.MinimumCount}.");
+        if (plan.UnplannedJobs > 0)
+            yield return new Fact("UNPLANNED JOBS",
+                $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
+                    + "officer sees first. The duration or the failure of a crafted job can reveal a patient's value. "
+                    + "Epsilon does not cover that. Such a job may bring its own network and start weights.");
+        if (MayShowHospitals)
+            yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals), DescribeOwnFigures());
+        if (Name(job => !job.HasNoise && job.Limits.MaxCells > ManyFigures) is [_, ..] large)
+            yield return NameRisk("MANY FIGURES", large,
+                $"A result can have more than {ManyFigures:#,0} exact figures. Hundreds of coefficients, or a curve "
+                    + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
+        if (Name(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
+            yield return NameRisk("NETWORK", networks,
+                "A crafted network can be slower if one patient has a certain value, so its duration can reveal that "
+                + "value. Your node avoids the known slow operations, but that is no proof. Nobody can see it on this "
+                + "page, and epsilon does not cover it.");
+        if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] warmStarts)
+            yield return NameRisk(
+                "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
+        if (Name(job => job.HasNoise && !job.Job.Terms.Files.IsEmpty) is [_, ..] started)
+            yield return NameRisk("START WEIGHTS", started,
+                "Epsilon does not cover what start weights already hold, for example from an earlier training on "
+                + "your patients. The hub can read the files that a job brings.");
+        if (Name(job => !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] users)
+            yield return NameRisk("GIVEN MODEL", users,
+                "A job without noise uses a model that this page cannot show. A crafted one can single out patients. "
+                    + "The node cannot check where weights come from that a job brings as a file.");
+    }
+
+    private string DescribeOwnFigures()
+    {
+        var text = "Results show each hospital's own figures. Or they have a random intercept, from which readers may "
+            + "compute such figures.";
+        if (plan.ListsHospital() || jobs.Any(job => job.Limits.ReadsHospital))
+            text += " A job that reads the column hospital may select a single hospital, whatever minimum-hospitals "
+                + "says. Its sums are then that hospital's own.";
+        if (plan.ListsHospital() && plan.Explore.Jobs > 0)
+            text += " Any exploring job may do so.";
+        if (plan.ListsHospital() && plan.UnplannedJobs > 0)
+            text += " Any unplanned job with differential privacy may do so.";
+        return text;
+    }
+
+    private List<string> Name(Func<StudyJob, bool> hasRisk) =>
+        [.. jobs.Where(hasRisk).Select(job => job.Job.ShortName).Distinct()];
+
+    private string DescribeOwnSums()
+    {
+        if (Access.Has(AccessFeature.MissingHospitals))
+            return "The hub together with any one hospital, because a sum may lack hospitals.";
+        if (MayShowHospitals)
+            return "The readers of each result by hospital.";
+        if (!HasExactSums)
+            return "Masks hide them. Hospitals that help the hub can uncover them only with their noise.";
+        var others = plan.Hospitals.Length - 1;
+        return $"Masks hide them. But the totals reveal them to the other {others} hospitals together, or if only this "
+            + "hospital has a value. So does another study with the same job and one hospital fewer.";
+    }
+}

@@ -1,0 +1,243 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using static FedActors.Reports.Studies.Quotation;
+
+namespace FedActors.Reports.Studies;
+
+/// <summary>Writes the syntax tree of a filter or a formula in words, as the <see cref="Binder"/> reads it. Brackets
+/// show each grouping of "and", "or" and "not". A variable has a number, because two names can look alike.</summary>
+/// <param name="Declared">Gives the types of the columns.</param>
+internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary Declared)
+{
+    private static readonly Dictionary<string, string> Functions = new()
+    {
+        ["I"] = "the value of",
+        ["factor"] = "the categories of",
+        ["as.factor"] = "the categories of",
+        ["relevel"] = "the categories of",
+        ["ns"] = "a spline of",
+        ["strata"] = "strata by",
+        ["offset"] = "the offset",
+        ["pmin"] = "the smaller of",
+        ["pmax"] = "the larger of",
+        ["plogis"] = "the inverse logit of",
+        ["qlogis"] = "the logit of",
+        ["cbind"] = "the columns",
+    };
+
+    /// <summary>The variables that a name can mean. The first one of a name counts.</summary>
+    public ImmutableArray<NamedExpression> Scope { get; init; } = [];
+
+    // The study's variables come first, so each keeps its number in all jobs.
+    private ImmutableArray<NamedExpression> Numbered { get; init; } = [];
+
+    /// <summary>The words for texts that can also read these variables.</summary>
+    public ExpressionDescriber Add(ImmutableArray<NamedExpression> variables) =>
+        this with { Scope = variables.AddRange(Scope), Numbered = [.. Numbered.Union(variables)] };
+
+    /// <summary>A column or a variable.</summary>
+    public string Name(string name) => FindVariable(name) is { } variable
+        ? $"variable {Numbered.IndexOf(variable) + 1} {Quote(variable.Name)}"
+        : Labels.Quote(name);
+
+    /// <summary>All that a variable in the scope says.</summary>
+    public Fact Define(NamedExpression variable)
+    {
+        var text = $"{Quote(variable.Name)}{WriteLabel(variable)} is derived as {Write(variable.Is)}";
+        if (variable.Unit.Length > 0)
+            text += $", in the unit {Quote(variable.Unit)}";
+        if (variable.Step is { } step)
+            text += FormattableString.Invariant($", with cuts in steps of {step}");
+        return new Fact($"Variable {Numbered.IndexOf(variable) + 1}", $"{text}.");
+    }
+
+    /// <summary>A population, always with its condition.</summary>
+    public Fact DefinePopulation(NamedExpression population)
+    {
+        var patients = population.Is.Length == 0 ? "all patients" : $"the patients for whom {Write(population.Is)}";
+        return new Fact("Population", $"{Quote(population.Name)}{WriteLabel(population)} has {patients}.");
+    }
+
+    /// <summary>A filter, a formula or a definition.</summary>
+    public string Write(string text)
+    {
+        try
+        {
+            return Write(Unwrap(ExpressionText.Parse(text)));
+        }
+        // A study with a faulty definition still needs a page, on which the officer refuses it.
+        catch (FaultException)
+        {
+            return $"the faulty text {Quote(text)}";
+        }
+    }
+
+    private static string WriteLabel(NamedExpression named) =>
+        named.Label.Length == 0 ? "" : $" (labelled {Quote(named.Label)})";
+
+    private static Syntax Unwrap(Syntax syntax) => syntax is { Token.Text: "(" or "I", Arguments: [var inner] }
+        ? Unwrap(inner)
+        : syntax;
+
+    private static ImmutableArray<Syntax> ListItems(Syntax list) => list.Calls("c") ? list.Arguments : [list];
+
+    private static string WriteList(Syntax list, Func<Syntax, string> write)
+    {
+        return $"({string.Join(", ", ListItems(list).Select(WriteItem))})";
+
+        string WriteItem(Syntax item) => IntegerRange.Read(item) is { IsShort: true } range
+            ? FormattableString.Invariant($"the whole numbers {range.From} to {range.To}")
+            : write(item);
+    }
+
+    private static string WriteLevel(Syntax value) => Quote(Binder.ReadText(value));
+
+    private static string WriteNumber(Syntax value) => $"{value}" switch
+    {
+        "Inf" => "infinity",
+        "-Inf" => "-infinity",
+        var digits when double.IsFinite(ReadNumber(value)) => digits,
+        _ => WriteLevel(value),
+    };
+
+    private static double ReadNumber(Syntax value)
+    {
+        var text = $"{value}".Replace("Inf", "Infinity", StringComparison.Ordinal);
+        return double.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
+    }
+
+    private static bool IsTrue(Syntax value) => Binder.ReadText(value) is "TRUE" or "true" or "1";
+
+    // As in R: first by name, and the others in their order.
+    private static Syntax?[] Match(Syntax call, params string[] names)
+    {
+        var unnamed = new Queue<Syntax>(call.Arguments.Where(argument => argument.Label.Length == 0));
+        return Array.ConvertAll(names, Take);
+
+        Syntax? Take(string name)
+        {
+            if (call.Arguments.FirstOrDefault(argument => argument.Label == name) is { } named)
+                return named with { Label = "" };
+            return unnamed.TryDequeue(out var next) ? next : null;
+        }
+    }
+
+    private NamedExpression? FindVariable(string name) => Scope.FirstOrDefault(variable => variable.HasName(name));
+
+    private string Write(Syntax syntax)
+    {
+        ParsingBudget.Check();
+        return syntax switch
+        {
+            { IsCall: true, Token.Kind: TokenKind.Name } => WriteFunction(syntax),
+            { IsCall: true } => WriteOperator(syntax),
+            { IsName: true, Token.Text: "NA" } => "missing",
+            { IsName: true, Token.Text: "Inf" } => "infinity",
+            { IsName: true } => Name(syntax.Token.Text),
+            _ => WriteNumber(syntax with { Label = "" }),
+        };
+    }
+
+    // In these places even NA is a column, such as that of sodium.
+    private string WriteColumn(Syntax syntax) => syntax.IsName ? Name(syntax.Token.Text) : Write(syntax);
+
+    private string WriteOperator(Syntax call) => (call.Token.Text, call.Arguments) switch
+    {
+        ("(", [var inner]) => $"({Write(inner)})",
+        ("[", [var spline, var part]) => $"part {Write(part)} of {Write(spline)}",
+        ("!", [var only]) => $"not ({Write(Unwrap(only))})",
+        (var sign, [var only]) => $"{sign}{Write(only)}",
+        ("~", [var outcome, { Token: { Kind: TokenKind.Number, Text: "1" } }]) => $"{Write(outcome)}, without terms",
+        ("~", [var outcome, var terms]) => $"{Write(outcome)} explained by {Write(terms)}",
+        ("|", [{ Token.Kind: TokenKind.Number }, var group]) => $"a random intercept for {Write(group)}",
+        ("&", _) => WriteLogic(call, " and "),
+        ("|", _) => WriteLogic(call, " or "),
+        ("%in%", [var column, var list]) =>
+            $"{WriteColumn(column)} is one of {WriteList(list, value => WriteValue(column, value))}",
+        ("==" or "!=" or "<" or "<=" or ">" or ">=", [var left, var right]) => Compare(left, call.Token.Text, right),
+        var (sign, sides) => string.Join($" {sign} ", sides.Select(Write)),
+    };
+
+    private string WriteLogic(Syntax call, string word)
+    {
+        var other = call.Calls("&") ? "|" : "&";
+        var sides = call.Arguments.Select(Unwrap).Select(side => side.Calls(other) ? $"({Write(side)})" : Write(side));
+        return string.Join(word, sides);
+    }
+
+    private string Compare(Syntax left, string sign, Syntax right)
+    {
+        if (!left.IsName && right.IsName)
+            return Compare(right, Binder.Mirror(sign), left);
+        var verb = sign switch
+        {
+            "==" => "is",
+            "!=" => "is not",
+            "<" => "is below",
+            "<=" => "is at most",
+            ">" => "is above",
+            _ => "is at least",
+        };
+        return $"{WriteColumn(left)} {verb} {WriteValue(left, right)}";
+    }
+
+    // The categories 01 and 1 differ, but the numbers do not.
+    private string WriteValue(Syntax column, Syntax value)
+    {
+        if (!column.IsName)
+            return WriteLevel(value);
+        var name = column.Token.Text;
+        return Declared.Find(name)?.Type switch
+        {
+            ColumnType.Number => WriteNumber(value),
+            ColumnType.Boolean => IsTrue(value) ? "yes" : "no",
+            ColumnType.Category when FindVariable(name) is null => Labels.QuoteValue(name, Binder.ReadText(value)),
+            null when $"{value}" == Binder.ReadText(value) => WriteNumber(value),
+            _ => WriteLevel(value),
+        };
+    }
+
+    private string WriteFunction(Syntax call) => (call.Token.Text, call.Arguments) switch
+    {
+        ("is.na", [var column]) => $"({WriteColumn(column)} is missing)",
+        ("ifelse", [var test, var yes, var no]) => $"(if {Write(Unwrap(test))} then {Write(yes)} else {Write(no)})",
+        ("Surv", [var time, var status]) => $"survival (time {Write(time)}, event {Write(status)})",
+        ("Surv", [var start, var time, var status]) =>
+            $"survival (start {Write(start)}, time {Write(time)}, event {Write(status)})",
+        ("cut", _) when WriteCut(call) is { } intervals => intervals,
+        var (name, _) when Functions.TryGetValue(name, out var words) => $"{words} ({WriteArguments(call)})",
+        var (name, _) => $"{name}({WriteArguments(call)})",
+    };
+
+    private string WriteArguments(Syntax call) => call.Token.Text switch
+    {
+        "factor" or "as.factor" when Match(call, "x", "levels") is [{ } input, { } levels] =>
+            $"{Write(input)}, missing unless one of {WriteList(levels, WriteLevel)}",
+        "relevel" when Match(call, "x", "ref") is [{ } input, { } first] =>
+            $"{Write(input)}, with the reference {WriteLevel(first)}",
+        "ns" when Match(call, "x", "knots", "Boundary.knots") is [{ } input, { } knots, { } ends] =>
+            $"{WriteColumn(input)}, with knots {WriteList(knots, WriteNumber)} within {WriteList(ends, WriteNumber)}",
+        _ => string.Join(", ", call.Arguments.Select(Write)),
+    };
+
+    // The labels belong to the sorted breaks. Null if the call lacks an argument.
+    private string? WriteCut(Syntax call)
+    {
+        var arguments = Match(call, "x", "breaks", "labels", "include.lowest", "right");
+        if (arguments is not [{ } input, { } list, var labels, var lowest, var right])
+            return null;
+        var breaks = ListItems(list).SelectMany(IntegerRange.Expand).Take(Binder.MaxLevels + 1).OrderBy(ReadNumber);
+        var end = right is null || IsTrue(right) ? "upper" : "lower";
+        var text = $"{WriteColumn(input)}, cut at ({string.Join(", ", breaks.Select(WriteNumber))}), "
+            + $"each with its {end} end";
+        if (lowest is not null && IsTrue(lowest))
+            text += ", including both outer ends";
+        if (labels is not null)
+            text += $", named {WriteList(labels, WriteLevel)}";
+        return $"the intervals of ({text})";
+    }
+}

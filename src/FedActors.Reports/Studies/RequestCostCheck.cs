@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Studies;
+using FedActors.Learning;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Reports.Studies;
+
+/// <summary>
+/// Computes what a hospital derives from a request before its approval, within one <see cref="ParsingBudget"/>, and
+/// discards it. It uses no cache, so a request that passes is also cheap after a restart. The client makes the same
+/// trial before it signs.
+/// </summary>
+public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limit)
+{
+    /// <summary>The budget for one trial.</summary>
+    public ParsingBudget CreateBudget() => new(limit);
+
+    /// <summary>Tries a study with its definitions and its planned jobs, or one job of it.</summary>
+    /// <param name="job">Null to try the study.</param>
+    /// <param name="columns">The hospital's dictionary; null to take those of the jobs.</param>
+    /// <exception cref="FaultException">FA-8134: the request is too costly. Or it has other faults.</exception>
+    public void Read(SignedStudy study, CompiledJob? job = null, IEnumerable<DeclaredColumn>? columns = null)
+    {
+        try
+        {
+            CreateBudget().Run(() => Derive(study, job, columns));
+        }
+        catch (FaultException e) when (e.Faults[0].Number == StudyFaults.TooCostly)
+        {
+            throw new FaultException(e.Faults[0] with { Where = job is null ? "study" : $"{job}" });
+        }
+        // A stranger's text can cause any exception. Without an answer, the hub would send it again and again.
+        catch (Exception e) when (e is not FaultException)
+        {
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+                $"The settings do not fit together: {UnexpectedError.Locate(e)}.", "study",
+                "Submit the request with the version of FedActors that the hospitals have."));
+        }
+    }
+
+    private void Derive(SignedStudy study, CompiledJob? single, IEnumerable<DeclaredColumn>? columns)
+    {
+        var plan = study.Plan;
+        ParsingBudget.ReserveList(plan.People.Length + plan.Hospitals.Length + plan.Explore.Analyses.Length);
+        var reader = new StudyReader(analyses.Create);
+        var jobs = single is null ? reader.ReadPlanned(study).Known : [reader.ReadJob(study, single, "job")];
+        columns ??= jobs.SelectMany(job => job.Job.Dictionary).DistinctBy(column => column.Name);
+        var dictionary = new DataDictionary(columns);
+        var words = CreateWords(plan, jobs, dictionary);
+        foreach (var job in jobs)
+        {
+            Measure(() => _ = job.Run.Outline);
+            Measure(() => _ = job.Run.Budget?.Terms);
+            Measure(() => job.Run.FindFaults(plan.Hospitals, "job"));
+            Measure(() => words.Describe(job));
+        }
+        if (single is not null)
+            return;
+        Measure(() => StudyColumns.RequireDefinitions(plan, dictionary));
+        Measure(() => words.DescribeData());
+    }
+
+    private StudyDescription CreateWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, DataDictionary dictionary) =>
+        new(plan, jobs, dictionary, analyses,
+            new AccessLevelText(plan, jobs, StudyAccess.DefaultMinCount, colluders: 0));
+
+    private static void Measure(Action work)
+    {
+        try
+        {
+            ParsingBudget.Check();
+            work();
+        }
+        catch (FaultException e) when (e.Faults[0].Number != StudyFaults.TooCostly)
+        {
+            // Only the cost matters here. The code that needs the answer reports this fault.
+        }
+    }
+}

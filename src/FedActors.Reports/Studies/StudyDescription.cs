@@ -1,0 +1,185 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Studies;
+using FedActors.Learning;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Wording;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Reports.Studies;
+
+/// <summary>Says in plain words what a study asks. The approval page and the dossier share these sentences.</summary>
+/// <param name="planned">The planned jobs.</param>
+/// <param name="dictionary">Gives the labels.</param>
+public sealed class StudyDescription(
+    StudyPlan plan, ImmutableArray<StudyJob> planned, DataDictionary dictionary, AnalysisCatalog analyses,
+    AccessLevelText access)
+{
+    private const string NotStated = "not stated";
+
+    public StudyPlan Plan => plan;
+
+    public ImmutableArray<StudyJob> Planned => planned;
+
+    public AccessLevelText Access => access;
+
+    /// <summary>Names a person for people. The default is the name in the federation.</summary>
+    public Func<string, string> NamePerson { get; init; } = name => name;
+
+    private ColumnLabels Labels => field ??= new(dictionary);
+
+    private ExpressionDescriber Words => field ??= new ExpressionDescriber(Labels, dictionary).Add(plan.Variables);
+
+    /// <summary>The whole decision, for one screen.</summary>
+    /// <param name="patients">Says whose data the study gets, in a sentence.</param>
+    public IEnumerable<Fact> Summarise(string patients)
+    {
+        var legal = plan.Legal;
+        yield return new("Who asks", $"{string.Join("; ", plan.People.Select(NamePerson))}. "
+            + $"Responsible: {Say(legal.Controller)}. Contact: {Say(legal.Contact)}.");
+        yield return new("Why", plan.Title.Length > 0 ? $"{Say(plan.Title)}: {Say(plan.Purpose)}" : Say(plan.Purpose));
+        yield return new("Legal basis", $"{Say(legal.Basis)}. Permit: {Say(legal.Permit)}. "
+            + $"Ethics vote: {Say(plan.Ethics)}. FedActors cannot check these.");
+        yield return new("Which data", $"{patients} Jobs read only the columns that are listed below.");
+        yield return new("What leaves", $"Masked sums over the patients, for {DescribeJobs()}, until "
+            + $"{plan.Ends:yyyy-MM-dd}. They are added up over {string.Join(", ", plan.Hospitals)}.");
+        foreach (var protection in access.ListProtections())
+            yield return protection;
+    }
+
+    public PageSection DescribeData()
+    {
+        var variables = plan.Variables.Select(DescribeVariable);
+        var populations = plan.Populations.Select(DescribePopulation);
+        var encoders = EncodedColumns.List(dictionary.Entries.Where(IsRead))
+            .Select(encoded => new Fact($"Encoder of {encoded.NameColumns()}", encoded.Encoder));
+        return new PageSection("The data", [Quotation.Legend],
+            [new("Columns", NameColumns(plan.Columns)), .. encoders, .. variables, .. populations]);
+
+        // The study may list single columns of a pattern.
+        bool IsRead(DeclaredColumn entry) => plan.Covers(entry.Name)
+            || entry.IsPattern && plan.Columns.Any(name => new NamePattern(entry.Name).Matches(name));
+    }
+
+    /// <summary>The columns by their labels. A pattern also covers columns that the hospital adds later.</summary>
+    public string NameColumns(IEnumerable<string> columns)
+    {
+        var names = new List<string>();
+        foreach (var column in columns)
+        {
+            var single = plan with { Columns = [column] };
+            var declared = dictionary.Entries.Where(entry => single.Covers(entry.Name)).ToList();
+            names.AddRange(declared.Select(Labels.Name));
+            if (column.EndsWith('*'))
+                names.Add(column == "*"
+                    ? "each column that the dictionary gains"
+                    : $"each column that fits {Quotation.Quote(column)}");
+            else if (single.ListsHospital())
+                names.Add("the hospital's name");
+            else if (declared.Count == 0)
+                names.Add(dictionary.Find(column) is null
+                    ? $"{Quotation.Quote(column)} (not in the dictionary)"
+                    : Quotation.QuoteUnlessPlain(column));
+        }
+        return $"{string.Join("; ", names.Distinct())}.";
+    }
+
+    public Fact DescribeVariable(NamedExpression variable) => Words.Define(variable);
+
+    public Fact DescribePopulation(NamedExpression population) => Words.DefinePopulation(population);
+
+    public PageSection DescribePlannedJobs() => new("The planned jobs", [], planned.Select(Describe));
+
+    /// <summary>All settings of a job that differ from their defaults, except for its name and its dictionary.
+    /// </summary>
+    public Fact Describe(StudyJob job) => new(job.Job.ShortName, string.Join(' ', ListParts(job)));
+
+    /// <summary>The sentences of <see cref="Describe"/>. They define the job's population and each of its variables,
+    /// so an officer needs no earlier page and trusts no name.</summary>
+    public List<string> ListParts(StudyJob job)
+    {
+        var settings = job.Job.Settings;
+        var words = (Words with { Declared = job.Job.Columns, Scope = [] }).Add(settings.Variables);
+        var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}");
+        var facts = new List<Fact>();
+        if (settings.Population is { } population)
+            facts.Add(words.DefinePopulation(population));
+        if (settings.Where.Length > 0)
+            facts.Add(new("Filter", $"only the patients for whom {words.Write(settings.Where)}."));
+        if (job.Run.Model is ITableModel { Facts: { Network: not null } model })
+            facts.AddRange(DescribeNetwork(model, words));
+        if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
+            facts.Add(new("Weights", $"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}."));
+        var changed = new ChangedSettings(words).List(job.Job, analyses.Find(settings.Analysis)!);
+        facts.AddRange(changed.Select(setting => setting with { Text = $"{setting.Text}." }));
+        facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
+        facts.AddRange(settings.Variables.Select(words.Define));
+        var sentences = work.Select(one => $"{ResultText.Capital(one)}.");
+        return [.. sentences, .. facts.Select(one => $"{one.Name}: {one.Text}")];
+    }
+
+    /// <summary>Says which jobs may run although they are not planned.</summary>
+    public IEnumerable<string> DescribeOtherJobs()
+    {
+        if (plan.UnplannedJobs > 0)
+            yield return $"Up to {ResultText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy "
+                + "may run unseen, within the budget. Any further one waits for a decision.";
+        else if (plan.Budget is not null)
+            yield return "Any unplanned job with differential privacy waits for a decision.";
+        yield return DescribeExploring();
+    }
+
+    /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
+    public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
+        $"{ResultText.Capital(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
+
+    private static IEnumerable<Fact> DescribeNetwork(ModelMetadata model, ExpressionDescriber words)
+    {
+        var network = model.Network!;
+        if (!network.Images.IsEmpty)
+            yield return new("Its images", $"{string.Join("; ", network.Images.Select(DescribeImage))}.");
+        if (!network.Terms.IsEmpty)
+            yield return new("Its other inputs", $"{string.Join(", ", network.Terms.Select(Quotation.Quote))}.");
+        yield return new("Its outcome", network switch
+        {
+            { Mask: { } mask } => $"the mask {DescribeImage(mask)}.",
+            { Outcome: OutcomeKind.Class } => $"one of {network.Outputs} classes.",
+            { Outcome: OutcomeKind.Binary } => "yes or no.",
+            _ => "a number.",
+        });
+        yield return new("Kinds of layers", $"{string.Join(", ", network.Layers.DefaultIfEmpty("none"))}.");
+        yield return new("Weights", $"{model.Layout.Length:#,0} trained, {network.FrozenWeights:#,0} frozen.");
+
+        string DescribeImage(ImageColumn image)
+        {
+            var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
+            var window = image.FindWindow() is var (low, high) ? $", in the window from {low} to {high}" : "";
+            return $"{words.Name(image.Column)}, as {size}{window}";
+        }
+    }
+
+    private static Fact DescribeFile(AttachedFile file) =>
+        new($"File {Quotation.Quote(file.Name)}", $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}.");
+
+    private static string Say(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
+
+    private string DescribeExploring() => plan.Explore.Jobs == 0
+        ? "Any other job without noise waits for a decision, and counts towards the access level."
+        : $"Up to {plan.Explore.Jobs} further jobs may explore without noise: "
+            + $"{string.Join(", ", plan.Explore.Analyses)}. "
+            + "Such a job may ask anything about the columns above. Training by gradient steps still waits for a "
+            + "decision. So does a job whose sums may lack a hospital.";
+
+    private string DescribeJobs()
+    {
+        List<string> kinds = [ResultText.Plural(plan.Jobs.Length, "planned job")];
+        if (plan.Explore.Jobs > 0)
+            kinds.Add($"up to {ResultText.Plural(plan.Explore.Jobs, "exploring job")}");
+        if (plan.UnplannedJobs > 0)
+            kinds.Add($"up to {ResultText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy");
+        return string.Join(" and ", kinds);
+    }
+}

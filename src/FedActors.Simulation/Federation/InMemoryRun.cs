@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Simulation.Federation;
+
+/// <summary>Runs an analysis without differential privacy on patients of this process. It has the steps and the integer
+/// sums of a federation, but no actors, masks or policies.</summary>
+internal static class InMemoryRun
+{
+    /// <summary>Blocks until the analysis is finished, and returns its last state.</summary>
+    /// <param name="start">As in <see cref="AnalysisRun.Start"/>.</param>
+    /// <exception cref="FaultException">A hospital cannot answer, or a sum ends the job.</exception>
+    public static AnalysisState Run(
+        AnalysisRun run, GlobalModel start, Dictionary<HospitalId, IJobData> hospitals,
+        CancellationToken cancellationToken)
+    {
+        ImmutableArray<HospitalId> roster = [.. hospitals.Keys.Order()];
+        var state = run.Start(start);
+        while (run.NextStep(state) is not null)
+        {
+            var round = run.PlanRound(state, roster);
+            state = run.Update(round, Add(round, hospitals, cancellationToken));
+        }
+        return state;
+    }
+
+    /// <summary>Blocks until a hospital has answered. Tables in memory answer at once.</summary>
+    public static T Wait<T>(ValueTask<T> answer) => answer.AsTask().GetAwaiter().GetResult();
+
+    private static DecodedSum Add(
+        RoundTask round, Dictionary<HospitalId, IJobData> hospitals, CancellationToken cancellationToken)
+    {
+        var sum = new ModularSum(round.Encoding.RingBits, round.Encoding.Bytes);
+        var faults = new Fault?[hospitals.Count];
+        var options =
+            new ParallelOptions { MaxDegreeOfParallelism = hospitals.Count, CancellationToken = cancellationToken };
+        Parallel.For(0, faults.Length, options, at => faults[at] = Answer(round.Participants[at]));
+        if (faults.OfType<Fault>().FirstOrDefault() is { } first)
+            throw new FaultException(first);
+        return round.Encoding.Decode(sum.Words.ToArray(), hospitals.Count)!;
+
+        Fault? Answer(HospitalId hospital)
+        {
+            var readiness = Wait(round.Step.PrepareAsync(hospitals[hospital]));
+            if (readiness.Fault is { } fault)
+                return fault;
+            var vector = new byte[round.Encoding.Bytes];
+            var input = new StepInput(hospital, hospitals[hospital], round.Encoding, readiness.Patients);
+            var outcome = Wait(round.Step.AnswerAsync(input, vector, cancellationToken));
+            lock (sum)
+                sum.Add(vector);
+            return (outcome.Cause as FaultException)?.Faults[0];
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Federation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>
+/// Finds out how a job's first sums will prepare its inputs. The comparisons need that before the run, so that they can
+/// train at the same time. The federation still adds these sums itself, and reaches the same integers.
+/// </summary>
+internal static class InputPreparationPreview
+{
+    /// <summary>Adds the first sums of a job, and returns their last state.</summary>
+    /// <param name="job">Has no noise.</param>
+    /// <param name="notes">Receives a sentence for each input that the sums have changed.</param>
+    /// <exception cref="FaultException">A sum ends the job.</exception>
+    public static AnalysisState Run(IAnalysis firstSums, OpenedJob job, List<string> notes)
+    {
+        var withoutStart = job.Job with
+        {
+            Terms = job.Job.Terms.WithoutStart() with { StartFrom = null },
+            Start = JobStart.None,
+        };
+        var run = AnalysisRun.Open(withoutStart.Compile(), _ => firstSums);
+        var patients = job.Cohort.Hospitals.ToDictionary(one => one.Hospital, Open);
+        var state = InMemoryRun.Run(run, GlobalModel.None, patients, CancellationToken.None);
+        var warnings = run.Finish(state, rounds: [], members: []).Warnings;
+        notes.AddRange(warnings.Where(one => one.Code == AnalysisFaults.InputsChanged.Code()).Select(one => one.Text));
+        return state;
+    }
+
+    private static IJobData Open(HospitalRecords own) => new ModelPatients(own.Train, own.Test, new TabularTrainer(own))
+    {
+        Validation = own.Validation,
+        Excluded = own.Excluded,
+    };
+}

@@ -1,0 +1,105 @@
+using FedActors.Protocol.Numerics;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Simulation.Runs;
+
+/// <summary>Explains the table of a run to doctors: what its figures mean, which hospitals were missing, and what is
+/// not protected.</summary>
+public static class RunNotes
+{
+    /// <summary>One or two sentences in each entry.</summary>
+    public static IEnumerable<string> List(ComparedRun outcome)
+    {
+        var summary = outcome.Summary;
+        if (outcome.Warning is { } warning)
+            yield return $"Warning {warning}";
+        foreach (var line in summary.Federated.Failed is null ? ExplainFigures(summary) : [])
+            yield return line;
+        if (summary.Patients.WithoutPart is > 0 and var leftOut)
+            yield return $"Left out: {leftOut:#,0} of {summary.Patients.Total:#,0} {outcome.Words.Case}. "
+                + "The report says why.";
+        var participation = summary.Participation;
+        yield return participation.IncludedEveryRound == summary.Hospitals
+            ? $"Took part: all {summary.Hospitals:#,0} hospitals in every round."
+            : $"Took part: {participation.IncludedEveryRound:#,0} of {summary.Hospitals:#,0} hospitals in every round; "
+                + $"{NameMissing(outcome)}.";
+        yield return summary.SecureAggregation.Enabled
+            ? "Secure aggregation: on. The hub could read nothing. Hospitals could read only sums of at least "
+                + $"{summary.SecureAggregation.Threshold:#,0} hospitals."
+            : "Secure aggregation: left out in this simulation. Real nodes always mask their updates.";
+        foreach (var line in ExplainPrivacy(summary.Privacy))
+            yield return line;
+    }
+
+    private static IEnumerable<string> ExplainFigures(RunSummary summary)
+    {
+        foreach (var reason in summary.NotCompared())
+            yield return reason;
+        var federated = summary.Federated;
+        foreach (var metric in federated.ListLeading())
+        {
+            var between = ResultText.Between(federated.FindInterval(metric), value => ResultText.Of(metric, value));
+            if (between.Length > 0)
+                yield return $"95 % interval of the federated model's {MetricInfo.Of(metric).Name}: {between}.";
+        }
+        var isBinary = federated.Missed is not null;
+        var explained = isBinary ? federated.Own.Select(own => own.Metric) : ComparisonColumns.MetricsOf(federated);
+        foreach (var figure in explained.Select(MetricInfo.Of))
+            yield return $"{figure.Name}: {figure.Meaning}";
+        if (federated.CIndex is not null)
+            yield return "This comparison pools the held-out patients. The result's own C-index compares only patients "
+                + "of the same hospital.";
+        if (isBinary)
+            yield return "AUROC: 1 means that every positive case ranks above every negative case; 0.5 means chance. "
+                + "The other metrics count a probability of at least "
+                + $"{ResultText.Choice(summary.Threshold ?? 0.5)} as positive.";
+    }
+
+    private static IEnumerable<string> ExplainPrivacy(PrivacySummary privacy)
+    {
+        if (privacy.Mode == PrivacySummary.Off)
+        {
+            yield return "Differential privacy: off. There is no limit on what the model may reveal about one patient.";
+            yield break;
+        }
+        yield return $"Differential privacy: {privacy.Mode}, "
+            + $"epsilon at most {ResultText.Bound(privacy.Epsilon)} "
+            + $"at delta {ResultText.Bound(privacy.Delta)} for one {privacy.Unit}, added or removed.";
+        if (privacy.Caveat.Length > 0)
+            yield return privacy.Caveat;
+        // Hospitals with the same policy and the same jobs have spent the same budget. They share one line.
+        foreach (var group in privacy.ByHospital.GroupBy(one => (one.Epsilon, one.Delta, one.Budget))
+            .OrderByDescending(group => group.Key.Epsilon))
+        {
+            var who = NameHospitals([.. group.Select(one => one.Hospital)], privacy.ByHospital.Length);
+            yield return $"Spent in the ledgers of this run by {who}: epsilon {ResultText.Bound(group.Key.Epsilon)} "
+                + $"of {ResultText.Bound(group.Key.Budget)} at delta {ResultText.Bound(group.Key.Delta)}; "
+                + $"{NumberText.Of(group.First().Left, 4)} left.";
+        }
+    }
+
+    private static string NameMissing(ComparedRun outcome)
+    {
+        var missed = outcome.Rounds
+            .SelectMany(line => line.Dropped)
+            .GroupBy(dropped => (dropped.Hospital, dropped.Reason))
+            .OrderByDescending(group => group.Count()).ThenBy(group => group.Key.Hospital, StringComparer.Ordinal)
+            .Select(group => $"{group.Key.Hospital} dropped out of {group.Count():#,0} ({group.Key.Reason})")
+            .ToList();
+        if (missed.Count == 0)
+            return "the others were not invited to every round";
+        var shown = string.Join("; ", missed.Take(5));
+        return missed.Count <= 5 ? shown : $"{shown}; and {missed.Count - 5:#,0} more in the report";
+    }
+
+    private static string NameHospitals(List<string> hospitals, int all)
+    {
+        if (hospitals.Count == all)
+            return $"each of the {all:#,0} hospitals";
+        if (hospitals.Count <= 5)
+            return string.Join(", ", hospitals);
+        return $"{hospitals[0]} and {hospitals.Count - 1:#,0} more";
+    }
+}

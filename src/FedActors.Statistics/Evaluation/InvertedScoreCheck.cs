@@ -1,0 +1,57 @@
+using FedActors.Core.Results;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>Tests whether one hospital's outcomes contradict a model: its higher scores go with lower outcomes.
+/// </summary>
+internal static class InvertedScoreCheck
+{
+    // The test of a model does not know the number of hospitals. So it allows for this many comparisons.
+    private const int ManyComparisons = 1000;
+
+    /// <summary>Checks the predictions of a finished model, and tells the hospital what it finds. This also covers
+    /// scripts, whose inputs no other check knows.</summary>
+    /// <param name="outcome">The name of the target; empty if the prediction has none.</param>
+    /// <returns>Null unless the outcomes contradict the model.</returns>
+    public static LocalFinding? Run(Predictions rows, JobPatients hospital, string outcome)
+    {
+        if (rows.Truth.Kind == OutcomeKind.Nothing || rows.Answers.Length < rows.Truth.Rows * rows.Outputs)
+            return null;
+        var finding = Enumerable.Range(0, rows.Outputs).Select(output => CompareOutput(rows, output))
+            .FirstOrDefault(one => one is not null)?.DescribeOutcome(outcome.Length > 0 ? outcome : "outcome", outcome);
+        if (finding is not null)
+            hospital.OnFinding(finding);
+        return finding;
+    }
+
+    /// <inheritdoc cref="Run" path="/param[@name='outcome']"/>
+    public static JobResult Report(JobResult result, EvaluationSums sums, string outcome)
+    {
+        var subject = DataDiscrepancy.NameOutcome(outcome);
+        var code = CheckFaults.OutcomeContradicts.Code();
+        if (sums.Contradictions > 0 && !result.Warnings.Any(warning => warning.Code == code))
+            result =
+                DataDiscrepancy.Contradiction.Report(result, sums.Contradictions, subject, outcome, isChecked: false);
+        if (sums.CheckedContradictions == 0)
+            return result;
+        return DataDiscrepancy.Contradiction.Report(
+            result, sums.CheckedContradictions, subject, outcome, isChecked: true);
+    }
+
+    private static DataFinding? CompareOutput(Predictions rows, int output)
+    {
+        var scores = new double[rows.Truth.Rows];
+        var outcomes = new double[scores.Length];
+        var hasClasses = rows.Truth.Kind is OutcomeKind.Class or OutcomeKind.Labels;
+        for (var row = 0; row < scores.Length; row++)
+        {
+            scores[row] = rows.Answers.Span[row * rows.Outputs + output];
+            outcomes[row] = hasClasses ? Convert.ToDouble(rows.Truth.Has(row, output)) : rows.Truth.Labels[row];
+        }
+        var chance = new SignificanceLevel(ManyComparisons);
+        return Correlation.FindContradiction(scores, outcomes, rows.PatientsOf(scores.Length), chance);
+    }
+}

@@ -1,0 +1,124 @@
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Statistics.Imputation;
+
+/// <summary>The warnings of a finished imputation.</summary>
+/// <param name="aliased">The places of the targets whose model had predictors that repeat each other.</param>
+internal sealed class ImputationWarnings(
+    ImputationPlan plan, CohortCounts counts, ImputationModels models, int[] aliased)
+{
+    // White, Royston and Wood (Stat. Med. 2011;30:377) ask for one imputation for each percent of missing information.
+    private const double ImputationsForAll = 100;
+
+    private const int EnoughCycles = 5;
+    private const int EnoughDonors = 50;
+
+    // Bulmer ("Principles of Statistics", 1979) calls a distribution beyond this highly skewed.
+    private const double MaxSkewness = 1;
+
+    private readonly double[] _missing = counts.Further;
+
+    private List<int> Incomplete => [.. Enumerable.Range(0, _missing.Length).Where(k => _missing[k] > 0)];
+
+    /// <param name="largestShare">Of a coefficient's variance, between the imputations.</param>
+    public JobResult AddTo(JobResult result, double largestShare)
+    {
+        var missing = counts.Losses.Where(loss => loss.Patients > 0).SelectMany(loss => loss.Rule.Keeps.Columns);
+        foreach (var text in DescribeLosses())
+            result = result.Warn(ImputationFaults.NotImputed, text, missing.Distinct());
+        foreach (var text in DescribeCurves().Concat(DescribeSkewness()).Concat(DescribeChains(largestShare)))
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, text, Incomplete.Select(plan.Name));
+        return result;
+    }
+
+    private IEnumerable<string> DescribeLosses()
+    {
+        var losses = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule).ToList();
+        if (Incomplete.Count == 0)
+            yield return "Nothing was imputed, because no analysed patient has a missing value. So this is an analysis "
+                + "of complete cases.";
+        if (losses.Count == 0)
+            yield break;
+        var reasons = string.Join("; ", losses.Select(rule => rule.Reason));
+        var outcome = plan.Model.Survival?.Values ?? [plan.Model.Outcome];
+        var lacksOutcome = losses.Exists(rule => outcome.Any(value => rule.Reason == Selection.DescribeMissing(value)));
+        yield return $"Despite the imputation, some patients are left out: {reasons}. This can bias the result."
+            + (lacksOutcome ? AdviseOnOutcome() : "");
+    }
+
+    private string AdviseOnOutcome()
+    {
+        if (plan.Model.Survival is not null)
+            return " The job imputes no time and no event. Censor a lost patient at her last visit.";
+        return plan.Settings.Auxiliary.IsEmpty
+            ? " To impute the outcome too, list columns that predict it in mice.auxiliary, such as an earlier visit."
+            : "";
+    }
+
+    private IEnumerable<string> DescribeCurves()
+    {
+        var formula = plan.Model.Formula;
+        var incomplete = Incomplete.Where(k => !plan.IsOutcome(k)).Select(k => plan.Imputed[k].Name).ToList();
+        var columns = formula.Variables.SelectMany(one => one.Value.Columns).ToList();
+        var curved = formula.Terms
+            .Where(term => term.Variables.SelectMany(one => one.Value.Columns).Intersect(incomplete).Any())
+            .Where(term => term.Variables.Length > 1 || IsCurved(term.Variables[0]));
+        if (curved.Select(term => term.Name).ToArray() is [_, ..] terms)
+            yield return $"The imputation knows no interactions and no curves. So it weakens those of "
+                + $"{TruncatedList.Quote(terms)}. Compare the result with that of the complete cases.";
+
+        bool IsCurved(Variable variable)
+        {
+            var value = variable.Value;
+            if (variable.Spline is not null || value.Columns.Any(own => columns.Count(other => other == own) > 1))
+                return true;
+            var isFunction = value is { Kind: ValueKind.Number, Columns.Length: 1, Outcomes: null };
+            return isFunction && !InvertibleTransform.IsInvertible(value, formula.Binder);
+        }
+    }
+
+    private IEnumerable<string> DescribeSkewness()
+    {
+        foreach (var target in Incomplete.Where(k => models.Predictors[k].Classes.IsEmpty && !plan.IsMatched(k)))
+        {
+            var skewness = models.MeasureSkewness(target);
+            if (Math.Abs(skewness) <= MaxSkewness)
+                continue;
+            var value = plan.FindScale(target)?.Value ?? plan.Targets[target];
+            var advice = skewness > 0 && ProposeLogarithm(value) is { } logarithm
+                ? $"If its logarithm suits the question, write {logarithm} in its place."
+                : "Compare the result with that of the complete cases.";
+            yield return $"'{value.Name}' is skewed (skewness beyond {MaxSkewness}), but its imputed values "
+                + $"have normal errors. This can bias the result. {advice}";
+        }
+    }
+
+    private IEnumerable<string> DescribeChains(double largestShare)
+    {
+        if (aliased.Length > 0)
+            yield return $"Among the patients who have {TruncatedList.Quote([.. aliased.Select(plan.Name)])}, a predictor "
+                + "never varies or repeats others. If that is not so for those with a missing value, nothing in the "
+                + "data says what it is.";
+        var donors = Incomplete.Where(plan.IsMatched).Select(k => counts.Used - _missing[k]);
+        if (donors.Any(patients => patients < EnoughDonors * counts.HospitalsWithPatients))
+            yield return $"The hospitals have fewer than {EnoughDonors} patients with an outcome on average. A missing "
+                + "count is that of a similar patient at the same hospital, so the imputation can weaken the effects.";
+        if (Incomplete.Count > 1 && plan.Settings.Maxit < EnoughCycles)
+            yield return $"The imputation may not have settled. Raise mice.maxit to at least {EnoughCycles}.";
+        if (plan.Settings.M < ImputationsForAll * largestShare)
+            yield return $"Missing values cause up to {100 * largestShare:0} % of a coefficient's variance, so chance "
+                + $"affects the result. Raise mice.m to at least {Math.Ceiling(ImputationsForAll * largestShare)}.";
+    }
+
+    // Null unless the value is a plain column whose declared range lets every patient have that logarithm.
+    private static string? ProposeLogarithm(Expression value) => value.Column?.Minimum switch
+    {
+        > 0 => $"log({value.Name})",
+        0 => $"log({value.Name} + 1)",
+        _ => null,
+    };
+}

@@ -1,0 +1,126 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Tables.Numerics;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Statistics.NoisyFits;
+
+/// <summary>A histogram of the lengths of the rows' scores gives the <see cref="RowClipNorms"/> of the
+/// <see cref="FinalNewtonSteps"/>. Hardly a score should exceed its limit, but the noise hides the longest ones. So the
+/// limit continues the tail that the histogram shows.</summary>
+internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
+{
+    public const int Parts = 9;
+
+    // Each bin ends at 1.5 times its start. The middle of the histogram is the expected length.
+    private const int Bins = 32;
+    private static readonly double LogOfBin = PortableMath.Log(1.5);
+
+    // A bin counts if it is this many times as large as its noise.
+    private const double Clear = 3.5;
+
+    // So many rows lie beyond the outer and the inner quantile, as multiples of the noise of a bin.
+    private const double OuterRows = 4, InnerRows = 16;
+
+    // The limit is the outer quantile times its reach: a power of the ratio of the two quantiles.
+    private const double TailPower = 1.75;
+    private const double MinReach = 1.4, MaxReach = 3.5;
+
+    // The score's noise may add this share to the variance. The information's noise may be this share of it.
+    private const double ScoreNoise = 0.7;
+    private const double InformationNoise = 0.12;
+
+    public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
+    {
+        Sums = ["counts of patients by the size of their influence on the fit, with noise"],
+        Noise = [model.Cohort.PlanNoise(Parts, rounds: 1)],
+    };
+
+    public Step? NextStep(AnalysisState state) =>
+        state.Sums > 0 ? null : model.Ask("limit", Bins, Parts, () => Bind(state));
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var located = state.Find<ColumnLocationScales>()!;
+        var nullModelCounts = located.Census;
+        double[] counts = [.. sum.Totals];
+        var min = Math.Min(Clear * sum.Noise, counts.Max());
+        int[] clear = [.. Enumerable.Range(0, Bins).Where(bin => counts[bin] >= min)];
+
+        var ofTail = FindLength(nullModelCounts, ExtrapolateTail(counts, clear[^1], sum.Noise));
+        var needed = Math.Max(ofTail, state.Find<Whitening>()!.MeasureOutcomeStep(nullModelCounts));
+        var deviation = model.Family.Outcomes is null ? 1 : MeasureDeviation(nullModelCounts, counts, clear);
+        var noise = located.ComputeNoise(FinalNewtonSteps.Parts);
+        var cheap =
+            deviation * Math.Sqrt(ScoreNoise * nullModelCounts.Patients * FinalNewtonSteps.Shares.Score) / noise;
+        var score = RowClipNorms.Widen(needed, cheap);
+        var room = RowClipNorms.ChooseHeadroom(model.Size, nullModelCounts.Patients, noise, InformationNoise);
+        return state.With(new RowClipNorms(score, room, Meat: needed * score));
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    // Gives a place in the histogram. Beyond the neighbour of the last clear bin, there is only noise.
+    private static double ExtrapolateTail(double[] counts, int lastClear, double noise)
+    {
+        // The rows beyond the start of each bin. A few more keep each logarithm finite.
+        var beyond = new double[Bins + 1];
+        Array.Fill(beyond, noise / 4);
+        for (var bin = Math.Min(lastClear + 1, Bins - 1); bin >= 0; bin--)
+            beyond[bin] = beyond[bin + 1] + Math.Max(0, counts[bin]);
+
+        var outer = FindQuantile(beyond, OuterRows * noise);
+        var inner = FindQuantile(beyond, InnerRows * noise);
+        var minReach = PortableMath.Log(MinReach) / LogOfBin;
+        var maxReach = PortableMath.Log(MaxReach) / LogOfBin;
+        return outer + Math.Clamp(TailPower * (outer - inner), minReach, maxReach);
+    }
+
+    // The place with so many rows beyond it. Within a bin, their number falls exponentially.
+    private static double FindQuantile(double[] beyond, double rows)
+    {
+        var bin = Array.FindLastIndex(beyond, count => count > rows);
+        if (bin < 0)
+            return 0;
+        return bin + PortableMath.Log(beyond[bin] / rows) / PortableMath.Log(beyond[bin] / beyond[bin + 1]);
+    }
+
+    // The mean squared length of a score is the dispersion times the number of parameters.
+    private double MeasureDeviation(NullModelCounts nullModelCounts, double[] counts, int[] clear)
+    {
+        double squares = 0, rows = 0;
+        foreach (var bin in clear)
+        {
+            var count = Math.Max(1, counts[bin]);
+            var length = FindLength(nullModelCounts, bin + 0.5);
+            squares += count * length * length;
+            rows += count;
+        }
+        return Math.Sqrt(squares / rows / model.Size);
+    }
+
+    /// <param name="place">In bins, from the start of the first one.</param>
+    private double FindLength(NullModelCounts counts, double place) =>
+        counts.Deviation * Math.Sqrt(model.Size) * PortableMath.Exp((place - Bins / 2.0) * LogOfBin);
+
+    private LengthHistogram Bind(AnalysisState state)
+    {
+        var located = state.Find<ColumnLocationScales>()!;
+        var function = new ScoreFunction(model.Family, [.. located.Scales], state.Find<Whitening>()!);
+        return new LengthHistogram(function, Shortest: FindLength(located.Census, place: 0));
+    }
+
+    private sealed record LengthHistogram(ScoreFunction Function, double Shortest) : IPatientQuery
+    {
+        public int ScratchLength => Function.ScratchLength;
+
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                var place = Math.Log(Function.Evaluate(row, patient.Scratch).Length / Shortest) / LogOfBin;
+                vector[(int)Math.Clamp(place, 0, Bins - 1)] += row.Weight;
+            }
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//  The constants of a job with differential privacy
+//      Means over patients would reveal more than epsilon says. So the constants follow from the public dictionary.
+//  Scale:    the range of each column of the design matrix becomes -1.5 to 1.5. Indicators stay 0 or 1.
+//  Clip:     not for dp-auto, which finds its own. In a logistic regression, a row's gradient is
+//            (risk - outcome) times its features and a 1 for the intercept.
+//            Patients with a rare outcome have the longest gradients, so a small clip makes all risks too low. The
+//            default is the length of the longest possible row.
+//            With this default, a patient contributes the mean of her rows, which is no longer than the longest row.
+//  Limits:   the clip can still shorten the gradients of other models. Privacy holds with every clip and every range.
+
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Tables.Designs;
+
+/// <summary>Decides what a job with differential privacy leaves open, without a look at any patient.</summary>
+public static class DataIndependentDefaults
+{
+    /// <summary>The largest absolute value of a scaled number.</summary>
+    public const double Reach = 1.5;
+
+    // 0 has no logarithm and no inverse. A range that includes it then begins at this share of its maximum.
+    private const double MinShare = 1e-3;
+
+    private const int PointsOfSpline = 64;
+
+    /// <summary>The design with all its declared levels, and with its centres and scales.</summary>
+    /// <exception cref="FaultException">The dictionary gives a number no range.</exception>
+    public static ModelDesign Scale(ModelDesign design, DataDictionary dictionary)
+    {
+        var variables = design.Bind(dictionary).Variables.ToList();
+        design = MarkDeclaredMissing(design, dictionary);
+        var ranges = variables.ToLookup(variable => variable.Name, variable => variable.Value.Range);
+        var features = design.Matrix.Design.Columns.Select(column => column.IsIndicator
+            ? new Feature(column.Name)
+            : Fit(column.Name, column.Factors.Select(FindRange).Aggregate(Multiply), centre: null));
+        return design with { Features = [.. features], Target = Scale(design.Target, dictionary) };
+
+        ValueRange FindRange(DesignFactor factor)
+        {
+            if (factor.Variable.HasLevels)
+                return ValueRange.YesOrNo;
+            var range = ranges[factor.Variable.Name].First();
+            if (factor.Variable.Spline is { } spline)
+                return Follow(spline, factor.Index, range);
+            return range.IsBounded ? range : FindPositiveRange(design, factor.Variable);
+        }
+    }
+
+    /// <summary>The design with a term <c>is.na()</c> for each input that declares a code for missing values.</summary>
+    public static ModelDesign MarkDeclaredMissing(ModelDesign design, DataDictionary dictionary)
+    {
+        var variables = design.Bind(dictionary).Variables;
+        var expectingGaps = variables.Where(one => design.FillsMissing && !one.Value.Column!.Missing.IsEmpty);
+        return design with { Marked = [.. expectingGaps.Select(variable => variable.Name)] };
+    }
+
+    /// <summary>The largest squared length of a row's features. All indicators of one term have at most one 1.
+    /// </summary>
+    public static double BoundSquaredLength(ModelDesign scaled)
+    {
+        var asked = scaled.Matrix.Asked.Terms.ToHashSet();
+        var terms = scaled.Matrix.Design.Columns.GroupBy(column => column.Term!).Where(one => asked.Contains(one.Key));
+        return Math.Max(1, terms.Sum(columns => columns.First().IsIndicator ? 1 : Reach * Reach * columns.Count()));
+    }
+
+    /// <summary>The clip that shortens no gradient of a single row.</summary>
+    public static double ChooseClip(ModelDesign scaled)
+    {
+        // The errors of all classes together have a squared length of at most 2. The intercept adds 1.
+        var squaredError = scaled.Target.Kind == OutcomeKind.Class ? 2 : 1;
+        return Math.Ceiling(10 * Math.Sqrt(squaredError * (1 + BoundSquaredLength(scaled)))) / 10;
+    }
+
+    private static TargetPlan Scale(TargetPlan target, DataDictionary dictionary)
+    {
+        if (target.IsDecided)
+            return target;
+        var value = Expression.Read(dictionary.Find(target.Column)!);
+        if (value.IsYesOrNo)
+            return target with { Centre = target.Centre ?? 0, Scale = 1 };
+        var (_, centre, scale) = Fit(target.Column, value.Range, target.Centre);
+        return target with { Centre = centre, Scale = scale };
+    }
+
+    private static Feature Fit(string name, ValueRange range, double? centre)
+    {
+        if (!range.IsBounded)
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+                $"The job has noise, but the dictionary gives '{name}' no range.", "job.dictionary",
+                "Declare minimum and maximum of its columns, or bound it as in log(pmax(crp, 1)). Means over all "
+                    + "patients would reveal more than epsilon says."));
+        var middle = centre ?? (range.Low + range.High) / 2;
+        var farthest = Math.Max(range.High - middle, middle - range.Low);
+        return new Feature(name, middle, farthest > 0 ? farthest / Reach : 1) { Fill = middle };
+    }
+
+    private static ValueRange Multiply(ValueRange one, ValueRange other) =>
+        ValueRange.Follow(factors => factors[0] * factors[1], one, other);
+
+    private static ValueRange Follow(NaturalSpline spline, int column, ValueRange input)
+    {
+        var values = Enumerable.Range(0, PointsOfSpline + 1)
+            .Select(k => spline.Evaluate(input.Low + input.Width * k / PointsOfSpline)[column]).ToList();
+        return new ValueRange(values.Min(), values.Max());
+    }
+
+    private static ValueRange FindPositiveRange(ModelDesign design, Variable number)
+    {
+        var columns = design.Columns.Select(column => number.Value.Columns.Contains(column.Name)
+            && column is { Minimum: <= 0, Maximum: > 0 and var max }
+            ? column with { Minimum = MinShare * max }
+            : column);
+        var positive = (design with { Columns = [.. columns] }).Matrix.Asked;
+        return positive.Variables.First(variable => variable.Name == number.Name).Value.Range;
+    }
+}

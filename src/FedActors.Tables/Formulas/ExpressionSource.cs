@@ -1,0 +1,18 @@
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>A filter or a formula, and the place in the job that it comes from.</summary>
+/// <param name="Key">Its key below <c>job</c>.</param>
+/// <param name="Example">Advice for a text that cannot be read.</param>
+public sealed record ExpressionSource(string Text, string Key, string Example)
+{
+    /// <summary>FA-1070, with the place in the text.</summary>
+    /// <param name="at">From 0.</param>
+    public FaultException Refuse(int at, string what, string? fix = null) => new(new Fault(
+        FormulaFaults.ExpressionRefused, UntrustedText.Safe(what), $"job.{Key}, character {at + 1}",
+        UntrustedText.Safe(fix ?? Example)));
+
+    /// <inheritdoc cref="Refuse(int, string, string?)"/>
+    public FaultException Refuse(Syntax at, string what, string? fix = null) => Refuse(at.At, what, fix);
+}

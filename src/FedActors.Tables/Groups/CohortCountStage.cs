@@ -1,0 +1,240 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>
+/// The first part of every job without differential privacy. One sum only counts patients and hospitals, and the result
+/// says whose data it holds. <see cref="SmallGroupReplanning"/> repeats it until no group of a formula is small.
+/// </summary>
+public sealed class CohortCountStage : IAnalysis
+{
+    /// <inheritdoc cref="AnalysisLimits.Sums"/>
+    public const string Sums = "counts of patients in each group";
+
+    private readonly JobContext _job;
+    private readonly ImmutableArray<string> _filtered;
+
+    /// <param name="selection">With all its rules and groups.</param>
+    /// <param name="reached">The columns whose data the hospitals compare. Null: those of filter and selection.</param>
+    /// <param name="isExact">False if hospitals may miss later sums, as in rounds of gradient steps.</param>
+    public CohortCountStage(
+        JobContext job, Selection selection, ImmutableArray<string>? reached = null, bool isExact = true)
+    {
+        _job = job;
+        _filtered = RowFilter.Parse(job).Columns;
+        Selection = selection;
+        Limits = new AnalysisLimits(MaxRounds: 1)
+        {
+            Columns = [.. _filtered.Union(selection.Columns)],
+            Sums = [Sums],
+            IsExact = isExact,
+        };
+        selection.Watch(job.Columns, reached ?? Limits.Columns);
+    }
+
+    public AnalysisLimits Limits { get; }
+
+    public MaxVectorLengths MaxVectorLengths => new(CohortCounts.Measure(Selection));
+
+    public Selection Selection { get; }
+
+    /// <summary>Whether the job's inputs have their own rules for missing values. A formula needs every value.
+    /// </summary>
+    public bool ImputesValues { get; init; }
+
+    /// <summary>The columns that a hospital needs beside those of the selection's values.</summary>
+    public ImmutableArray<string> FurtherColumns { get; init; } = [];
+
+    /// <summary>Further rules about the totals. They throw a <see cref="FaultException"/> to end the job.</summary>
+    public Action<CohortCounts> Check { get; init; } = _ => { };
+
+    /// <summary>The totals of all hospitals, after this part.</summary>
+    public CohortCounts Read(AnalysisState state) => new(Selection, [.. state.Find<CohortTotals>()!.Numbers]);
+
+    public Step? NextStep(AnalysisState state)
+    {
+        if (state.Sums > 0)
+            return null;
+        var question = TableQuestion.AskForCounts(CohortCounts.Measure(Selection), Selection.CountPatients);
+        return new SumStep("groups", _job, question with { Columns = Selection.Columns.AddRange(FurtherColumns) });
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        state = Admit(state, sum);
+        var counts = Read(state);
+        // The rule refuses a small class of the outcome. Any other change comes too late here.
+        if (new SmallGroupFormulaRule(counts, _job.MinimumCount).Apply(ModelChanges.None).Notes is [var change, ..])
+            throw SmallGroupRule.Refuse(
+                $"{TruncatedList.Quote(change.Variables)} still has a small group.", "job", "Leave the term out.");
+        Check(counts);
+        return RequireHolders(state, counts);
+    }
+
+    /// <summary>The changes that this sum makes necessary; the same object if it needs none.</summary>
+    /// <exception cref="FaultException">The sum ends the job.</exception>
+    internal ModelChanges Revise(AnalysisState state, DecryptedSum sum, ModelChanges before)
+    {
+        var counts = Read(Admit(state, sum));
+        var revised = Selection.Revisions.Select(revise => revise(counts, before, _job.MinimumCount))
+            .Prepend(new SmallGroupFormulaRule(counts, _job.MinimumCount).Apply(before));
+        return revised.FirstOrDefault(changes => !ReferenceEquals(changes, before), before);
+    }
+
+    /// <summary>The state with the <see cref="CohortCounts"/> at the beginning of these totals.</summary>
+    /// <exception cref="FaultException">FA-6016: too few hospitals gave a used patient.</exception>
+    private AnalysisState Keep(AnalysisState state, ImmutableArray<double> totals)
+    {
+        state = state.With(new CohortTotals(totals[..CohortCounts.Measure(Selection)]));
+        var counts = Read(state);
+        if (counts.Used == 0 || counts.HospitalsWithPatients == counts.Hospitals)
+            return state;
+        var remaining = new RemainingHospitals(counts.HospitalsWithPatients, DescribeRemoval(counts))
+        {
+            AreSelected = SelectsHospitals(counts),
+        };
+        return remaining.AddTo(state, _job);
+    }
+
+    /// <summary>The result with the job's filter, if it has one.</summary>
+    public static JobResult AddFilter(JobContext job, JobResult result)
+    {
+        if (job.Conditions.IsEmpty)
+            return result;
+        var filter = RowFilter.Parse(job).Text;
+        var label = job.Settings.Population is { Label: not "" and var own } ? $"{own}: " : "";
+        var written = job.Conditions is [var population, var where] ? $"({population}) & ({where})" : job.Conditions[0];
+        return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = written };
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        var counts = Read(state);
+        result = result with { Patients = PublishPatients(counts, result.SmallCounts) };
+        var hospitals = counts.HospitalsWithPatients == 1 ? "hospital" : "hospitals";
+        result = result.Explain(FormattableString.Invariant(
+            $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
+            + "Each hospital sent sums over its patients, and only their totals were used.");
+        if (_job.MinimumCount > 1)
+            result = result.Explain($"{result.SmallCounts.Explanation} Estimates and tests use the exact counts.");
+        result = AddFilter(_job, result);
+        var expected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals)?.Length ?? counts.Hospitals;
+        if (state.Find<RemainingHospitals>() is { } remaining && remaining.Hospitals < expected)
+            result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
+                + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
+                + remaining.Causes);
+        if (!ImputesValues && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
+            result = result.Explain("Rows without a usable value in every variable were left out (complete cases).");
+        return WarnOfLosses(result, counts);
+    }
+
+    private static string Shorten(string text) => text.Length > 80 ? $"{text[..77]}..." : text;
+
+    private static string ListReasons(CohortCounts counts)
+    {
+        var reasons = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule.Reason).ToList();
+        var heldOut = counts.HeldOut > 0 ? "Held-out patients do not count. " : "";
+        return reasons.Count == 0 ? heldOut.TrimEnd() : $"{heldOut}Others are left out: {string.Join("; ", reasons)}.";
+    }
+
+    private AnalysisState Admit(AnalysisState state, DecryptedSum sum)
+    {
+        var counts = new CohortCounts(Selection, [.. sum.Totals]);
+        SmallGroupRule.CheckSelected(_job, counts.Selected);
+        if (counts.Used < _job.MinimumCount)
+            throw SmallGroupRule.RefuseCohort(ListReasons(counts), _job.MinimumCount);
+        if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
+            throw new FaultException(Selection.ValueRules[broken].Fault);
+        // Without the removed hospitals, groups are often small. So their cause comes first.
+        return Keep(state, sum.Totals);
+    }
+
+    private AnalysisState RequireHolders(AnalysisState state, CohortCounts counts)
+    {
+        var rarest = Selection.Partial.Where(value => counts.CountHolders(value) > 0).MinBy(counts.CountHolders);
+        if (rarest is null || counts.CountHolders(rarest) == counts.HospitalsWithPatients)
+            return state;
+        var remaining = state.Find<RemainingHospitals>()
+            ?? new RemainingHospitals(counts.Hospitals, Causes: "") { AreSelected = SelectsHospitals(counts) };
+        return (remaining with { Rarest = new HeldValue(rarest.Name, counts.CountHolders(rarest)) }).AddTo(state, _job);
+    }
+
+    // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).
+    private bool SelectsHospitals(CohortCounts counts) =>
+        _filtered.Any(StudyPlan.IsHospital)
+        || counts.Losses.Any(loss => loss.Hospitals > 0 && loss.Rule.Keeps.Columns is [StudyPlan.HospitalColumn]);
+
+    private string DescribeRemoval(CohortCounts counts)
+    {
+        var empty = counts.ListWatched().Where(column => column.EmptyHospitals > 0).Select(column => column.Name)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var causes = new List<string>();
+        if (counts.HospitalsExcluded > 0)
+            causes.Add($"The filter on {TruncatedList.Quote(_filtered)} selects no patient at some hospitals.");
+        foreach (var rule in counts.Losses.Where(loss => loss.Hospitals > 0).Select(loss => loss.Rule))
+        {
+            var missing = rule.Keeps.Columns.RemoveAll(column => !empty.Contains(column));
+            var read = rule.Keeps.Columns.IsEmpty ? "" : $" (it reads {TruncatedList.Quote(rule.Keeps.Columns)})";
+            causes.Add(missing.IsEmpty
+                ? $"Some hospitals lose their patients to this rule: {Shorten(rule.Reason)}{read}."
+                : $"Some hospitals have no value in {TruncatedList.Quote(missing)}.");
+        }
+        return causes.Count > 0
+            ? string.Join(' ', causes.Distinct())
+            : "Some hospitals have no patients, or hold all of them out.";
+    }
+
+    private PatientCounts PublishPatients(CohortCounts counts, SmallCounts small)
+    {
+        var leftOut = counts.Losses.Select(loss => PublishLoss(loss, small))
+            .Prepend(new LeftOutPatients("where", small.Round(counts.Excluded))).Where(one => one.Patients != 0);
+        PublishedCount? events = Selection.Event is null ? null : small.Round(counts.WithEvent);
+        var unused = counts.HeldOut + counts.Validation + counts.Excluded + counts.Losses.Sum(loss => loss.Patients);
+        var total = unused == 0 ? PublishedCount.Unrounded(counts.Used) : small.Round(counts.Used + unused);
+        return new PatientCounts(total, counts.Used, small.Round(counts.HeldOut), events, [.. leftOut])
+        {
+            Validation = counts.Validation > 0 ? small.Round(counts.Validation) : null,
+            Hospitals = counts.HospitalsWithPatients,
+            Rows = counts.HasSeveralRows ? counts.Rows : null,
+        };
+    }
+
+    private LeftOutPatients PublishLoss(RuleLoss loss, SmallCounts small)
+    {
+        var columns = loss.Rule.Keeps.Columns;
+        var label = string.Join(", ", columns.Select(new Labels(_job.Columns).Name).Except(columns));
+        return new(loss.Rule.Reason, small.Round(loss.Patients)) { Label = label.Length > 0 ? label : null };
+    }
+
+    private JobResult WarnOfLosses(JobResult result, CohortCounts counts)
+    {
+        var small = new SmallCounts(_job.MinimumCount);
+        foreach (var loss in counts.Losses.Where(loss => loss.LostRows > 0))
+        {
+            var rows = small.WriteRounded(small.Round(loss.LostRows));
+            var patients = small.WriteRounded(small.Round(loss.PatientsWithLostRows));
+            Warn(loss.Rule.Keeps, $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. "
+                + "Their other rows count, but an event in a lost row does not. This can bias the result.");
+        }
+        foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0).Select(one => one.Rule))
+            Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}".TrimEnd());
+        foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
+            Warn(value, $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
+                + "the logarithm of 0, or a category that a model does not know. These rows are left out.");
+        return result;
+
+        void Warn(Expression value, string text) =>
+            result = result.Warn(AnalysisFaults.RowsLeftOut, text, value.Columns);
+    }
+
+    [StatePart("cohort-totals")]
+    private sealed record CohortTotals(ImmutableArray<double> Numbers);
+}

@@ -1,0 +1,272 @@
+using System.Collections;
+using System.Collections.Immutable;
+using System.Text.Json;
+using DocumentFormat.OpenXml.Packaging;
+using DocumentFormat.OpenXml.Validation;
+using FedActors.Client.Documents;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.Studies;
+using FedActors.Learning;
+using FedActors.Learning.Validation;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
+
+namespace FedActors.Client.Tests.Documents;
+
+/// <summary>The sentences of the approval page and of the dossier.</summary>
+public sealed class StudyDescriptionTests
+{
+    private const string Common = """
+        name = job, dataset = ward, population = adults, populations.adults.where = "x >= 2"
+        variables.high { is = "x >= 5", label = "High" }
+        dictionary {
+          x { type = number, minimum = 0, maximum = 10, step = 1, label = "The same label" }
+          z { type = number, minimum = 0, maximum = 10, step = 1, label = "The same label" }
+          y.type = boolean
+        }
+        """;
+
+    private static readonly string[] Texts = ["x", "z", "y", "x > 3", "z > 3", "y ~ z", "Surv(z, y) ~ 1", "other"];
+
+    // The page has the name as the job's heading, and a hospital refuses another dataset, study or dictionary.
+    private static readonly string[] ShownElsewhere = ["Name", "Study", "Dataset", "Dictionary"];
+
+    [TestCase("target = y, inputs = [x, high]")]
+    [TestCase("target = y, inputs = [x], training.algorithm = fedavg, model { kind = mlp, hidden = [3] }")]
+    [TestCase("target = y, inputs = [x], privacy { mode = patient-distributed, epsilon = 1 }")]
+    [TestCase("analysis = describe, inputs = [x], by = y")]
+    [TestCase("analysis = regression, family = binomial, formula = \"y ~ x\"")]
+    [TestCase("analysis = regression, family = binomial, formula = \"y ~ x\"\n"
+        + "privacy { mode = patient-distributed, epsilon = 1 }")]
+    [TestCase("analysis = survival, formula = \"Surv(x, y) ~ 1\", times = [5]")]
+    [TestCase("analysis = validate, target = y, prediction = \"x / 10\"")]
+    public void Two_jobs_that_differ_in_any_setting_never_get_the_same_words(string keys)
+    {
+        var job = Read(keys);
+        var own = AnalysisCatalog.BuiltIn.Find(job.Settings.Analysis)!.ReadOwnSettings(job);
+        JobContext[] variants =
+        [
+            job,
+            .. Vary(own).Select(other => job with { Settings = job.Settings.WithOwn(other) }),
+            .. Vary(job.Settings).Select(other => job with { Settings = (JobSettings)other }),
+            .. Vary(job.Terms).Select(other => job with { Terms = (JobTerms)other }),
+        ];
+
+        var accepted = variants.Select(TryOpen).OfType<StudyJob>().DistinctBy(one => one.Run.Hash).ToList();
+
+        var alike = accepted.GroupBy(Describe).SelectMany(same => same.Zip(same.Skip(1), ShowDifference));
+        Assert.That(string.Join('\n', alike), Is.Empty);
+        Assert.That(accepted, Has.Count.GreaterThan(20));
+    }
+
+    [Test]
+    public void Each_setting_of_each_analysis_has_a_caption()
+    {
+        var records = AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.SettingsType);
+
+        var lacking = records.Concat([typeof(JobSettings), typeof(JobTerms)]).SelectMany(ListWithoutCaption);
+
+        Assert.That(lacking, Is.Empty);
+    }
+
+    [Test]
+    public void A_tested_model_is_shown_by_its_parsed_formula()
+    {
+        var model = new FinishedModel(Read("formula = \"y ~ z * high\""));
+        var test = model.Conceal(Read("analysis = validate, target = y, prediction = x"), "fit");
+
+        Assert.That(Describe(TryOpen(test)!), Does.Contain("Its formula: “y” explained by “z” * variable 1 \"high\".")
+            .And.Contain("is derived as “x” is at least 5.").And.Not.Contain("{"));
+    }
+
+    [TestCase("variables { \"(y)\" { is = \"x >= 2\" } }", "job.variables")]
+    [TestCase("where = \"y) | (y\"", "job.where, character 2")]
+    [TestCase("populations.adults.where = \"y) | (y\", where = y", "job.population, character 2")]
+    public void No_name_poses_as_an_expression_and_no_bracket_leaves_its_text(string keys, string place)
+    {
+        var refusal = Assert.Throws<FaultException>(
+            () => AnalysisRun.Open(Read($"analysis = describe, {keys}").Compile(), AnalysisCatalog.BuiltIn.Create));
+
+        Assert.That(refusal!.Faults[0].Where, Does.Contain(place));
+    }
+
+    [Test]
+    public void A_changed_job_shows_only_what_differs_as_new()
+    {
+        var before = Plan("formula = \"x ~ y\", where = \"x > 1\"");
+        var after = Plan("formula = \"x ~ y + (1 | hospital)\", where = \"x > 1\"");
+
+        var changes = new StudyChanges(before, after).List().ToDictionary(fact => fact.Name, fact => fact.Text);
+
+        Assert.That(changes["It now has"], Does.Contain("intercept for the hospital).").And.Not.Contain("Filter"));
+        Assert.That(changes["It still has"], Does.Contain("Filter"));
+        Assert.That(after.Access.Describe(before.Access).Facts.Single().Text, Does.StartWith("NEW."));
+    }
+
+    [Test]
+    public void The_dossier_is_a_valid_Word_file_that_leaves_the_judgements_blank()
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            StudyDossier.Write(Path.Combine(Checkout.Root, "samples", "stroke-trial", "study.conf"), null, file);
+
+            using var document = WordprocessingDocument.Open(file, isEditable: false);
+            Assert.That(new OpenXmlValidator().Validate(document).Select(error => error.Description), Is.Empty);
+            Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("as “Age” is at least 80.")
+                .And.Contain("This applies to job adjusted, job centres.")
+                .And.Contain("Legal basis for health data[to be completed]"));
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    [Test]
+    public void The_dossier_of_a_study_with_differential_privacy_names_duration_and_failure_as_risks()
+    {
+        var plan = MadeUpStudy.Plan([]);
+        var access = new AccessLevelText(plan, [], StudyPlan.DefaultMinimumCount, colluders: 1);
+        var words = new StudyDescription(plan, [], new DataDictionary(), AnalysisCatalog.BuiltIn, access);
+
+        var risks = Dossier.Write(words).Single(section => section.Heading == "Remaining risks");
+
+        Assert.That(PageSection.Clean($"{risks}"), Does.Contain("neither the duration nor the failure"));
+    }
+
+    [Test]
+    public void A_minimum_count_below_5_is_a_special_risk_that_needs_no_higher_level([Values(1, 4, 5)] int minimum)
+    {
+        var plan = MadeUpStudy.Plan([]) with { MinimumCount = minimum, Explore = new(["describe"], 1) };
+
+        var access = new AccessLevelText(plan, [], StudyAccess.DefaultMinCount, colluders: 1);
+
+        Assert.That(access.Access.Has(AccessFeature.LowMinimumCount), Is.False);
+        Assert.That(string.Concat(access.ListRisks()).Contains("SMALL COUNTS"), Is.EqualTo(minimum < 5));
+    }
+
+    private static JobContext Read(string keys) =>
+        JobContext.Read(JobFile.Of($"job {{\n{Common}\n{keys}\n}}", "job.conf", []).Compile());
+
+    private static IEnumerable<string> ListWithoutCaption(Type record)
+    {
+        var options = SettingChoice.Find(record)?.Options.Select(option => option.Type) ?? [record];
+        var fields = options.SelectMany(option => SettingFields.Of(option));
+        foreach (var field in fields.Where(field => field.Caption?.Words != CaptionAttribute.Elsewhere))
+        {
+            var type = field.Property.PropertyType;
+            if (field.Caption is null && !IsRecord(type))
+                yield return $"{record.Name}.{field.Property.Name}";
+            foreach (var inner in type.GenericTypeArguments.Append(type).Where(IsRecord).SelectMany(ListWithoutCaption))
+                yield return inner;
+        }
+
+        static bool IsRecord(Type type) => type.IsClass && type != typeof(string);
+    }
+
+    // The page names the minimum count once, for the whole study.
+    private static string Describe(StudyJob job) => $"{CreateWords(job).Describe(job).Text} {job.Job.MinimumCount}";
+
+    private static StudyDescription CreateWords(StudyJob job)
+    {
+        var plan = MadeUpStudy.Plan([]) with { Jobs = [job.Run.Compiled] };
+        var access = new AccessLevelText(plan, [job], StudyPlan.DefaultMinimumCount, colluders: 1);
+        return new StudyDescription(
+            plan, [job], new DataDictionary(job.Job.Dictionary), AnalysisCatalog.BuiltIn, access);
+    }
+
+    private static StudyDescription Plan(string keys)
+    {
+        var text = $$"""
+            job {
+              name = fit, analysis = regression, family = gaussian, {{keys}}
+              dictionary { x { type = number, minimum = 0, maximum = 9, step = 1 }, y.type = boolean }
+            }
+            """;
+        var run = JobFile.Of(text, "job.conf", []).CheckWithoutTable()!;
+        return CreateWords(StudyJob.Of(run, MadeUpStudy.NameHospitals(4)));
+    }
+
+    private static string ShowDifference(StudyJob one, StudyJob other) =>
+        string.Join(',', Split(other).Except(Split(one)).Concat(Split(one).Except(Split(other))));
+
+    private static string[] Split(StudyJob job) => JsonSerializer.Serialize(job.Job).Split(',');
+
+    private static StudyJob? TryOpen(JobContext job)
+    {
+        try
+        {
+            var run = AnalysisRun.Open(job.Compile(), AnalysisCatalog.BuiltIn.Create);
+            return new StudyJob(run, default);
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    // Each copy differs in one property, at any depth.
+    private static IEnumerable<object> Vary(object record)
+    {
+        foreach (var property in SettingFields.Of(record.GetType()).Select(field => field.Property))
+        {
+            if (record is JobSettings or JobTerms && ShownElsewhere.Contains(property.Name))
+                continue;
+            foreach (var value in ListOthers(property.PropertyType, property.GetValue(record)))
+            {
+                var copy = record.GetType().GetMethod("<Clone>$")!.Invoke(record, [])!;
+                property.SetValue(copy, value);
+                yield return copy;
+            }
+        }
+    }
+
+    private static IEnumerable<object> ListOthers(Type type, object? value)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (type.IsEnum)
+            return Enum.GetValues(type).Cast<object>();
+        if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))
+            return VaryList(type, value ?? type.GetField("Empty")!.GetValue(null)!);
+        return (value ?? CreateDefault(type)) switch
+        {
+            bool => [true, false],
+            int number => [number + 1, number - 1, 3],
+            long number => [number + 1, number - 1, 3L],
+            ulong number => [number + 1],
+            double number => [number + 1, number / 2, Math.BitIncrement(number), 0.25],
+            string => Texts,
+            TimeSpan time => [time + TimeSpan.FromMilliseconds(1), time + TimeSpan.FromMinutes(1)],
+            HospitalId => [new HospitalId("paris")],
+            Digest => [Digest.Of("other"u8)],
+            null or ValueType => [],
+            var record => Vary(record),
+        };
+    }
+
+    private static IEnumerable<object> VaryList(Type type, object list)
+    {
+        var itemType = type.GetGenericArguments()[0];
+        var items = ((IEnumerable)list).Cast<object>().ToList();
+        foreach (var other in ListOthers(itemType, items.FirstOrDefault()))
+        {
+            yield return type.GetMethod("Add")!.Invoke(list, [other])!;
+            if (items.Count > 0)
+                yield return type.GetMethod("SetItem")!.Invoke(list, [0, other])!;
+        }
+    }
+
+    private static object? CreateDefault(Type type)
+    {
+        if (type == typeof(string))
+            return "";
+        return type.IsValueType || type.GetConstructor([]) is not null ? Activator.CreateInstance(type) : null;
+    }
+}

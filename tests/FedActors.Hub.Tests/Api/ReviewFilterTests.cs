@@ -1,0 +1,57 @@
+using FedActors.Hub.Api;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Hub.Tests.Api;
+
+public sealed class ReviewFilterTests
+{
+    private static readonly JobProgress Progress = new(7, default, TimeSpan.FromSeconds(1));
+
+    [Test]
+    public void A_job_under_review_shows_the_number_of_its_fault_and_no_text_that_can_name_a_round()
+    {
+        var failed = Describe("The seventh round failed.");
+        var waiting = failed with { Job = failed.Job with { Stage = JobStage.Waiting, Fault = null } };
+
+        var view = ReviewFilter.Apply(failed);
+
+        string[] texts = [view.Job.Reason, $"{view.Job.Fault}", ReviewFilter.Apply(waiting).Job.Reason];
+        Assert.That(texts, Has.None.Contain("seventh"));
+        Assert.That(view.Job.Fault!.Number, Is.EqualTo(JobFaults.JobFailed));
+        Assert.That(view.Progress ?? view.Job.Progress, Is.Null);
+    }
+
+    [Test]
+    public void A_job_that_has_not_begun_says_why_it_waits()
+    {
+        var job = Describe("2 are away.").Job with { Stage = JobStage.Waiting, Fault = null, Progress = null };
+
+        var view = ReviewFilter.Apply(new SchedulerProtocol.JobView(job, job.Stage));
+
+        Assert.That(view.Job.Reason, Is.EqualTo(job.Reason));
+    }
+
+    [Test]
+    public void A_released_job_and_a_job_without_a_review_stay_as_they_are()
+    {
+        var view = Describe("Round 7");
+        var released = view with { Job = view.Job with { Signers = MadeUpStudy.NameHospitals(3) } };
+        var automatic = view with { Job = view.Job with { IsReviewed = false } };
+
+        Assert.That(ReviewFilter.Apply(released), Is.SameAs(released));
+        Assert.That(ReviewFilter.Apply(automatic), Is.SameAs(automatic));
+    }
+
+    private static SchedulerProtocol.JobView Describe(string reason)
+    {
+        var signed = MadeUpStudy.Wrap(MadeUpStudy.Job);
+        var job = new ScheduledJob("trial.table-1", signed, default, JobStage.Failed, reason, IsToEnd: false)
+        {
+            IsReviewed = true,
+            Progress = Progress,
+            Fault = new Fault(JobFaults.JobFailed, reason, reason, reason),
+        };
+        return new SchedulerProtocol.JobView(job, job.Stage) { Progress = Progress };
+    }
+}
