@@ -1,5 +1,6 @@
+using FedActors.Cli.Commands;
+using FedActors.Cli.Commands.Options;
 using System.Runtime.InteropServices;
-using FedActors.Cli;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Runs;
 

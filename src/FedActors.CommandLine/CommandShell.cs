@@ -6,7 +6,7 @@ using System.CommandLine.Parsing;
 using System.Diagnostics.CodeAnalysis;
 using FedActors.CommandLine.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 
 namespace FedActors.CommandLine;
 

@@ -3,6 +3,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Data;

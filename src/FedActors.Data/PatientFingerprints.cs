@@ -1,6 +1,6 @@
 using System.Text;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Data;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

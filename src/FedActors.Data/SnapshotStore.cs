@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Data.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Data;

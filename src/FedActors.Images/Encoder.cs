@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Images.Faults;
 using FedActors.Images.Reading;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 using Google.Protobuf;
 using Microsoft.ML.OnnxRuntime;
 
@@ -168,7 +169,7 @@ internal sealed class Encoder : IDisposable
         catch (NotSupportedException e)
         {
             throw new FaultException(new Fault(ImageFaults.EncoderNotSelfContained,
-                PeerText.Safe($"An encoder may read only its own file and one image, so it cannot have {e.Message}."),
+                UntrustedText.Safe($"An encoder may read only its own file and one image, so it cannot have {e.Message}."),
                 _path, "Export it in evaluation mode, with standard operators, and with its weights inside the file. "
                     + "See docs/images.md."));
         }

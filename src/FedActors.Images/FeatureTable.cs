@@ -1,8 +1,8 @@
 using DuckDB.NET.Data;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Images;

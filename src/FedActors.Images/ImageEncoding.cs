@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Images.Reading;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;

@@ -9,7 +9,7 @@
 //  Source:   onnx.proto3 of github.com/onnx/onnx for the numbers of the fields.
 
 using System.Runtime.InteropServices;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Models;
 using FedActors.Tables.Inputs;
 using Google.Protobuf;

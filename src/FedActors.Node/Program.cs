@@ -1,5 +1,5 @@
+using FedActors.Runners.Jobs;
 using System.CommandLine;
-using FedActors.Data;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;

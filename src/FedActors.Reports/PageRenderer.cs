@@ -5,10 +5,10 @@ using FedActors.Learning.Adaptation;
 using FedActors.Learning.Models;
 using FedActors.Reports.Cards;
 using FedActors.Reports.Comparisons;
-using FedActors.Reports.Consoles;
 using FedActors.Reports.Layout;
 using FedActors.Reports.Manuscripts;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Plots;
 using FedActors.Reports.Sections;
 using FedActors.Tables.Patients;
 using Microsoft.AspNetCore.Components;
@@ -58,10 +58,8 @@ public static class PageRenderer
         Render(new ReportView(empty, DataDescription.None) { Model = model });
     });
 
-    /// <summary>A page of a console.</summary>
-    public static string Render(PageFrame frame) => Render<Shell>(frame);
-
-    private static string Render<TPage>(object view) where TPage : IComponent
+    /// <summary>Renders a component that has the parameter <c>View</c>.</summary>
+    public static string Render<TPage>(object view) where TPage : IComponent
     {
         using var renderer = new HtmlRenderer(new Services(), NullLoggerFactory.Instance);
         var parameters = ParameterView.FromDictionary(new Dictionary<string, object?> { ["View"] = view });

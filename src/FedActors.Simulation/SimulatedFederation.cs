@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Data;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Queries;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Reports.Comparisons;

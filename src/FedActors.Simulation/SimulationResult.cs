@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Simulation;
 

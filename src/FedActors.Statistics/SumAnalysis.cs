@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Noise;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Faults;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using FedActors.Client.Connection;
-using FedActors.Data.Processes;
+using FedActors.Runners.Processes;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 

@@ -3,8 +3,9 @@ using System.Text;
 using System.Text.RegularExpressions;
 using FedActors.Benchmarks.Floors;
 using FedActors.Client.Connection;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Text;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 

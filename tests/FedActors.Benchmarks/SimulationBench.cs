@@ -3,7 +3,7 @@ using System.Diagnostics;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using FedActors.Benchmarks.Floors;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Hocon;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Cli.Commands;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
 using FedActors.Learning.Training;
@@ -8,7 +9,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
 using Microsoft.Extensions.Time.Testing;
 using Spectre.Console;

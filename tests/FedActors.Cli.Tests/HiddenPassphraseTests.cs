@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using FedActors.Cli.Commands.Options;
 using FedActors.CommandLine;
 
 namespace FedActors.Cli.Tests;

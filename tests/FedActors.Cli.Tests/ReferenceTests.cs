@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
+using FedActors.Cli.Commands;
 using FedActors.CommandLine;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;

@@ -1,4 +1,4 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Data.Tests;

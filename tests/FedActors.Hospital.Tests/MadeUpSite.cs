@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;

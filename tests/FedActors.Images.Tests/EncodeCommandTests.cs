@@ -2,7 +2,7 @@ using System.IO.Compression;
 using DuckDB.NET.Data;
 using FedActors.CommandLine;
 using FedActors.Images.Reading;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 

@@ -1,12 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;

@@ -1,6 +1,7 @@
 using FedActors.Hospital.Records;
 using FedActors.Node.Backups;
 using FedActors.Node.Configuration;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using Microsoft.Data.Sqlite;

@@ -1,3 +1,4 @@
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Data.Faults;
 using FedActors.Hospital.Approvals;
@@ -6,7 +7,6 @@ using FedActors.Hospital.Faults;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

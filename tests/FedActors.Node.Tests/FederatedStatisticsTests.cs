@@ -16,7 +16,7 @@ using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Statistics.Describe;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 
 namespace FedActors.Node.Tests;
 

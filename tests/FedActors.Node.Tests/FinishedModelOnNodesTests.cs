@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Node.Tests;
 

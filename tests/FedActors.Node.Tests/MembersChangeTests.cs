@@ -1,15 +1,15 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Core.Studies;
-using FedActors.Data;
 using FedActors.Hospital.Policy;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
+using FedActors.Node.Diagnostics;
 using FedActors.Node.Hosting;
-using FedActors.Node.Monitoring;
 using FedActors.Protocol.Identity;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Monitoring;
 

@@ -1,11 +1,11 @@
 using System.Text.Json;
 using Akka.Actor;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Hospital.Officer;
 using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
-using FedActors.Learning;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;

@@ -1,9 +1,9 @@
 using Akka.Actor;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
-using FedActors.Learning;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

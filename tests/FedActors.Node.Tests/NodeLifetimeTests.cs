@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Event;
-using FedActors.Data;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
+using FedActors.Runners.Jobs;
 
 namespace FedActors.Node.Tests;
 

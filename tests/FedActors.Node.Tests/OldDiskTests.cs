@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Node.Backups;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
+using FedActors.Runners.Jobs;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Tests;

@@ -1,19 +1,21 @@
 using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
-using FedActors.Core.Privacy;
+using FedActors.Analyses;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
 using FedActors.Data;
-using FedActors.Data.Scripts;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
-using FedActors.Learning;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Runners.Jobs;
+using FedActors.Runners.Scripts;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Tests;

@@ -1,11 +1,12 @@
 using Akka.Actor;
-using FedActors.Data;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
+using FedActors.Node.Diagnostics;
 using FedActors.Node.Monitoring;
+using FedActors.Runners.Jobs;
 
 namespace FedActors.Node.Tests;
 

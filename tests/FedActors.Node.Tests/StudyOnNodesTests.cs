@@ -1,6 +1,6 @@
 using System.Text.Json;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

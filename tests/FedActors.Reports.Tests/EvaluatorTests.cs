@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Tests;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
@@ -9,7 +9,8 @@ using FedActors.Reports.Comparisons;
 using FedActors.Reports.Sections;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;

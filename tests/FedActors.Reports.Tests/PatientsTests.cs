@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.TableOne;
 using FedActors.Tables.Designs;

@@ -7,8 +7,9 @@ using FedActors.Learning.Training;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Tests;

@@ -1,7 +1,7 @@
 using CsCheck;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Tests;
 

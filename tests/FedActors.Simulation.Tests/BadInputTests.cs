@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 

@@ -1,11 +1,11 @@
 using System.Text;
+using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
-using FedActors.Learning;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

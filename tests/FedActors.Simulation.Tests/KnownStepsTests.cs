@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Hub.Scheduling;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;

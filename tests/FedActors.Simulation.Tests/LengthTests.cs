@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
+using FedActors.Analyses;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Learning;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 

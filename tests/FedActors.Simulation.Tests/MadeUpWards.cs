@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Simulation.Tests;
 

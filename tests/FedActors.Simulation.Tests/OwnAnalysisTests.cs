@@ -1,8 +1,8 @@
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Learning;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

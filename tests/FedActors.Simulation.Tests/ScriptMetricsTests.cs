@@ -7,6 +7,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.BySubgroup;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests;

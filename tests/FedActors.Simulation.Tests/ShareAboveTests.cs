@@ -1,6 +1,6 @@
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Learning.Trainers;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Wording;

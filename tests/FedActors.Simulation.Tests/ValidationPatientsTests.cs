@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Results;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;

@@ -1,8 +1,8 @@
 using System.Reflection;
+using FedActors.Analyses;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

@@ -13,7 +13,7 @@ public sealed class ClippedSumTests
     {
         var creators = Source.Of("Core").Files.Where(file => file.ToString().Contains("new ClippedSum"));
 
-        Assert.That(creators.Select(file => file.FilePath), Is.EqualTo(["Privacy/ClippedSum.cs"]));
+        Assert.That(creators.Select(file => file.FilePath), Is.EqualTo(["Privacy/Clipping/ClippedSum.cs"]));
     }
 
     [TestCase("NormClipping", "ClippedSum.cs NormClipping.cs")]
@@ -22,7 +22,7 @@ public sealed class ClippedSumTests
     [TestCase("EncodeWhole", "FixedPointEncoding.cs LocalUpdate.cs SumStep.cs")]
     [TestCase("ReadPatients", "IJobData.cs JobPatients.cs StepExecutor.cs")]
     public void No_other_code_clips_draws_noise_encodes_a_noisy_sum_or_opens_its_patients(string name, string files) =>
-        Assert.That(FindUsers(name, "Core", "Tables", "Statistics", "Learning", "Data", "Hospital"),
+        Assert.That(FindUsers(name, "Core", "Tables", "Statistics", "Learning", "Data", "Runners", "Hospital"),
             Is.EquivalentTo(files.Split(' ')));
 
     private static IEnumerable<string> FindUsers(string name, params string[] projects) =>

@@ -18,9 +18,10 @@ public sealed class FolderTests
     [TestCaseSource(nameof(Projects))]
     public void The_folders_of_a_project_form_no_circle(string project)
     {
-        var source = Source.Of(project);
+        var compilation = Source.Of(project).Compilation;
+        var filesAndPages = compilation.SyntaxTrees.Where(file => Source.FindFolder(file) != "obj");
 
-        Assert.That(string.Join('\n', FindCircles(source.Compilation, source.Files)), Is.Empty);
+        Assert.That(string.Join('\n', FindCircles(compilation, [.. filesAndPages])), Is.Empty);
     }
 
     [TestCase("Trainer? Field;")]

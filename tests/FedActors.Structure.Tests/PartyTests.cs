@@ -1,9 +1,9 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
+using FedActors.Analyses;
 using FedActors.Core.Steps;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
-using FedActors.Learning;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Formulas;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
-using FedActors.Learning;
-using FedActors.Statistics.Evaluation;
+using FedActors.Analyses;
+using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
 

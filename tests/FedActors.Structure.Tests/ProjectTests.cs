@@ -16,11 +16,14 @@ public sealed class ProjectTests
         ["Statistics"] = ["Tables"],
         ["Learning"] = ["Statistics"],
         ["Data"] = ["Learning"],
-        ["Reports"] = ["Learning"],
+        ["Analyses"] = ["Learning"],
+        ["Runners"] = ["Data"],
+        ["Reports"] = ["Analyses"],
+        ["Web"] = ["Reports"],
         ["Runtime"] = ["Protocol"],
         ["Hub"] = ["Runtime"],
-        ["Hospital"] = ["Core", "Runtime", "Data", "Reports"],
-        ["Client"] = ["Runtime", "Data", "Reports"],
+        ["Hospital"] = ["Core", "Runtime", "Runners", "Web"],
+        ["Client"] = ["Runtime", "Runners", "Web"],
         ["Node"] = ["Hub", "Hospital", "PetabridgeCmd"],
         ["Simulation"] = ["Hub", "Hospital", "Client"],
         ["CommandLine"] = ["Protocol"],
@@ -61,6 +64,7 @@ public sealed class ProjectTests
     [TestCase("tests/FedActors.Statistics.Tests", "^akka")]
     [TestCase("tests/FedActors.Learning.Tests", "^akka")]
     [TestCase("tests/FedActors.Data.Tests", "^akka")]
+    [TestCase("tests/FedActors.Runners.Tests", "^akka")]
     [TestCase("tests/FedActors.Reports.Tests", "^akka")]
     [TestCase("tests/FedActors.Runtime.Tests", "^fedactors[.](core|hub|hospital|client)$")]
     [TestCase("tests/FedActors.Hub.Tests", "^fedactors[.](core|hospital|client)$")]
@@ -80,6 +84,7 @@ public sealed class ProjectTests
     [TestCase("Tables")]
     [TestCase("Statistics")]
     [TestCase("Learning")]
+    [TestCase("Analyses")]
     public void A_pure_project_uses_only_the_base_library_MathNet_and_BouncyCastle(string project)
     {
         var used = Assembly.Load($"FedActors.{project}").GetReferencedAssemblies().Select(assembly => assembly.Name);

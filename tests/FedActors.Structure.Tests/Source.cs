@@ -108,14 +108,13 @@ internal sealed class Source
         reference == assembly || reference.EndsWith(".Tests", StringComparison.Ordinal)
         || reference.StartsWith("LanguageExt", StringComparison.Ordinal);
 
-    // A build leaves the code of a deleted page behind. Its first line names the page.
-    private static bool HasOrigin(string generated)
+    // The first line of a page's generated code names the page. A build for CI writes "/_" for the repository's folder.
+    private static string? FindPage(string generated)
     {
         var first = File.ReadLines(generated).First();
-        return !first.Contains("#pragma checksum", StringComparison.Ordinal) || IsPage(first.Split('"')[1]);
-
-        // A build for CI writes "/_" in place of the repository's folder.
-        static bool IsPage(string path) => File.Exists(path.Replace("/_/", $"{Checkout.Root}/"));
+        if (!first.Contains("#pragma checksum", StringComparison.Ordinal))
+            return null;
+        return first.Split('"')[1].Replace("/_/", $"{Checkout.Root}/");
     }
 
     private SyntaxTree Read(string file) => Parse(Path.GetRelativePath(Folder, file), File.ReadAllText(file));
@@ -126,6 +125,10 @@ internal sealed class Source
         var folder = Path.Combine(Folder, "obj", build, "net10.0", "generated");
         if (!Directory.Exists(folder))
             return [];
-        return Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories).Where(HasOrigin).Select(Read);
+        // The code of a page gets the page's path. A build leaves that of a deleted page behind.
+        return from file in Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories)
+               let origin = FindPage(file) ?? file
+               where File.Exists(origin)
+               select Parse(Path.GetRelativePath(Folder, origin), File.ReadAllText(file));
     }
 }

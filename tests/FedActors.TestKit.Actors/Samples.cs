@@ -2,8 +2,10 @@ using System.Collections;
 using System.Collections.Immutable;
 using System.Reflection;
 using CsCheck;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.TestKit;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using FedActors.Reports.Consoles;
+using FedActors.Web.Components;
 
 namespace FedActors.TestKit;
 

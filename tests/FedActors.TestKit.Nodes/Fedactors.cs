@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text;
-using FedActors.Cli;
+using FedActors.Cli.Commands;
 using FedActors.CommandLine;
 using FedActors.Simulation.Runs;
 

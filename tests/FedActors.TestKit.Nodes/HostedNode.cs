@@ -1,7 +1,7 @@
-using FedActors.Data;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Faults;
 using FedActors.Simulation.Rehearsals;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Sessions;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.TestKit;
 

@@ -2,9 +2,10 @@ using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Gateway;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Transport;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Hub.Adding;
-using FedActors.Protocol.Identity;
+using FedActors.Hub.Blobs;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.TestKit;
 

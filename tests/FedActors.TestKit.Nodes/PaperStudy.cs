@@ -1,18 +1,19 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Data.Queries;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
-using FedActors.Learning;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using FedActors.Hospital.Connection;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Storage;

@@ -1,9 +1,10 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.TestKit;

@@ -1,4 +1,4 @@
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;

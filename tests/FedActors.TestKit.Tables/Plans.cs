@@ -1,11 +1,11 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

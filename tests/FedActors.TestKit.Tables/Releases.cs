@@ -1,9 +1,10 @@
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
 

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Inputs;
 

@@ -1,7 +1,8 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.TestKit;
 

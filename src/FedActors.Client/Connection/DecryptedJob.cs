@@ -1,6 +1,6 @@
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Client.Connection;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;

@@ -1,10 +1,11 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using FedActors.Client.Sealed;
-using FedActors.Core.VectorCodes;
+using FedActors.Client.Verification;
+using FedActors.Core.Quantization;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Transport;

@@ -1,7 +1,7 @@
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Core.Results;
+using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Connection;

@@ -1,5 +1,5 @@
-using FedActors.Reports.Serving;
 using FedActors.Runtime.Membership;
+using FedActors.Web.Server;
 
 namespace FedActors.Client.Consoles;
 

@@ -1,12 +1,13 @@
+using FedActors.Analyses;
+using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
-using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Studies;
 using FedActors.Data.Sections;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
+using FedActors.Reports.Word;
 using FedActors.Runtime.Hocon;
 using FedActors.Tables.Formulas;
 
@@ -45,6 +46,6 @@ public static class StudyDossier
         var document = new WordFile(Dossier.Name(words));
         foreach (var section in Dossier.Write(words))
             document.Add(section);
-        document.Write(output);
+        OutputFile.Write(output, document.ToBytes());
     }
 }

@@ -7,6 +7,7 @@ using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Runners.Scripts.Folders;
 using FedActors.Runtime.Hocon;
 using FedActors.Tables.Patients;
 
@@ -120,7 +121,7 @@ public sealed class JobDraft
         if (_table.Files is not { } files || columns > MaxBesideImages)
             return false;
         var images = files.Words.Count(file =>
-            Data.Scripts.ReferencedFiles.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
+            ReferencedFiles.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
         return columns == 2 || 2 * images > files.Words.Length;
     }
 }

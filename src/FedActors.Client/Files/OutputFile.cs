@@ -42,4 +42,7 @@ public static class OutputFile
                 "Choose a place that this user may write, and run the command again."));
         }
     }
+
+    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
+    public static void Write(string path, byte[] content) => Write(path, () => File.WriteAllBytes(path, content));
 }

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Statistics.Effects;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.JobFiles;

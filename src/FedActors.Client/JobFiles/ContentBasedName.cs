@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Core.Settings;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 

@@ -1,15 +1,15 @@
 using System.Text.Json.Nodes;
+using FedActors.Analyses;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Data.Processes;
 using FedActors.Data.Queries;
-using FedActors.Data.Scripts;
 using FedActors.Data.Sections;
-using FedActors.Learning;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Folders;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Monitoring;
 

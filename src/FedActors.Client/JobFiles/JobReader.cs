@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Data.Sections;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;

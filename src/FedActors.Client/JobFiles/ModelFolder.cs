@@ -3,8 +3,8 @@ using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Learning.Validation;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Learning;
+using FedActors.Analyses;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;

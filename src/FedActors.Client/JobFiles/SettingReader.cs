@@ -7,6 +7,7 @@ using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,7 +1,7 @@
+using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
-using FedActors.Learning;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 

@@ -5,6 +5,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Hocon;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;

@@ -6,8 +6,8 @@ using FedActors.Core.Results;
 using FedActors.Data.Drafting;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Notebooks;

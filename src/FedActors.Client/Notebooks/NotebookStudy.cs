@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;

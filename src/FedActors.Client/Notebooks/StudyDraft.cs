@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
-using FedActors.Learning;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 

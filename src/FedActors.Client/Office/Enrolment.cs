@@ -1,5 +1,6 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;

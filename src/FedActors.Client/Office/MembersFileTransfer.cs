@@ -1,6 +1,7 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Membership;

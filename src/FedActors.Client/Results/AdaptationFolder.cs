@@ -3,8 +3,9 @@ using System.Text.Json.Nodes;
 using FedActors.Client.Faults;
 using FedActors.Learning.Adaptation;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Reports;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Client.Results;
 

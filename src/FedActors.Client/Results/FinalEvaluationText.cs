@@ -1,7 +1,8 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Client.Results;
 

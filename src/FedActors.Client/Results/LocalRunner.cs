@@ -1,5 +1,5 @@
-using FedActors.Data.Networks;
-using FedActors.Data.Processes;
+using FedActors.Runners.Networks;
+using FedActors.Runners.Processes;
 
 namespace FedActors.Client.Results;
 

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text;
 using FedActors.Client.Files;
-using FedActors.Data.Networks;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Networks;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;

@@ -1,8 +1,9 @@
 using FedActors.Client.Connection;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Results;

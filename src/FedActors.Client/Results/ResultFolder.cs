@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using FedActors.Client.Faults;
+using FedActors.Client.Files;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
@@ -13,9 +14,11 @@ using FedActors.Reports.Cards;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Manuscripts;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Plots;
 using FedActors.Reports.Sections;
+using FedActors.Reports.Word;
 using FedActors.Statistics.Describe;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Patients;
 
@@ -143,7 +146,7 @@ public sealed class ResultFolder(string path)
             report.Add(flow);
         foreach (var section in paper.Results)
             report.Add(section);
-        report.Write(Locate(StudyDocument));
+        OutputFile.Write(Locate(StudyDocument), report.ToBytes());
 
         var supplement = new WordFile($"Supplement: {paper.Title}");
         if (paper.Evidence is { } evidence)
@@ -155,7 +158,7 @@ public sealed class ResultFolder(string path)
             supplement.AddHeading(section.Title);
             supplement.Add(section);
         }
-        supplement.Write(Locate(StudySupplement));
+        OutputFile.Write(Locate(StudySupplement), supplement.ToBytes());
     }
 
     /// <summary>Writes the card of a study's model beside the folders of its jobs. The card in the job's own folder

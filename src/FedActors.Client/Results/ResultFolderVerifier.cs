@@ -5,8 +5,8 @@ using FedActors.Client.Faults;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Results;

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Client.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Membership;
 
 namespace FedActors.Client.Results;

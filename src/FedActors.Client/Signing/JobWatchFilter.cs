@@ -1,5 +1,5 @@
 using FedActors.Client.Connection;
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Signing;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Client.Connection;
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

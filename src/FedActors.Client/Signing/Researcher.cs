@@ -1,11 +1,11 @@
 using System.Text.Json;
+using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Core.Studies;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;

@@ -1,14 +1,14 @@
+using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Studies;
-using FedActors.Learning;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Cards;
 using FedActors.Reports.Manuscripts;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Dictionaries;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;

@@ -4,7 +4,8 @@
 //  Proof:    NoiseBudget.md
 
 using System.Runtime.CompilerServices;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 

@@ -1,6 +1,7 @@
 using System.Buffers;
-using FedActors.Core.Privacy;
-using FedActors.Protocol.Numerics;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Privacy.Sampling;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Noise;
 

@@ -1,5 +1,5 @@
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Identity;
+using FedActors.Core.Quantization;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Results;

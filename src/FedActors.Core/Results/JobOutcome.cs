@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
 

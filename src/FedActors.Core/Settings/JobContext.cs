@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Settings;
 

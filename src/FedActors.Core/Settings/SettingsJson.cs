@@ -6,6 +6,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Settings;
 

@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
-using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Steps;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.Steps;

@@ -1,5 +1,5 @@
 using FedActors.Core.Noise;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 
 namespace FedActors.Core.Steps;
 

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Steps;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Steps;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
@@ -37,7 +38,7 @@ public interface IJobData
 
     /// <summary>Answers a <see cref="SumStep"/> without noise. The same question gives the same answer.</summary>
     /// <param name="answer">All zeros. Receives whole numbers from 0 to <see cref="SumStep.MaxNumber"/>, or
-    /// <see cref="VectorCodes.MultiWordEncoding.Withheld"/>.</param>
+    /// <see cref="Quantization.MultiWordEncoding.Withheld"/>.</param>
     /// <exception cref="ManipulatedFitException">The patients contradict the question's coefficients.</exception>
     ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken cancellationToken);
 

@@ -4,6 +4,7 @@ using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Steps;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Privacy.Ledgers;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

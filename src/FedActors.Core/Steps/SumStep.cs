@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Noise;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Studies;
 

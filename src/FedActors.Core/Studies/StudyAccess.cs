@@ -3,6 +3,7 @@ using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Core.Studies;
 

@@ -1,5 +1,5 @@
 using FedActors.Core.Dictionaries;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 

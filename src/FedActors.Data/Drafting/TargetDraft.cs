@@ -1,6 +1,7 @@
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 

@@ -7,6 +7,7 @@ using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;

@@ -3,8 +3,8 @@ using System.IO.Enumeration;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using FedActors.Data.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;
 using Microsoft.Extensions.FileSystemGlobbing;
 

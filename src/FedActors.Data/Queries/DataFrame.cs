@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 

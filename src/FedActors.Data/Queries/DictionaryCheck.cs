@@ -1,6 +1,7 @@
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 

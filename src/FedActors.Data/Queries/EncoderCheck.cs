@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using DuckDB.NET.Data;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;

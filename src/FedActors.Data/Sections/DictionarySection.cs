@@ -2,6 +2,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Data.Sections;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Tables.Patients;
 

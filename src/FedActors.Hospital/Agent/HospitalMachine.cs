@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;

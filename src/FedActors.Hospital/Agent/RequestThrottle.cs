@@ -1,10 +1,12 @@
 using FedActors.Core.Settings;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Buffers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Hospital.Agent;

@@ -1,13 +1,13 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Sessions;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,20 +1,22 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Privacy.Ledgers;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Buffers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;

@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Logs;
 using static FedActors.Protocol.Messages.StudyProtocol;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using static FedActors.Protocol.Messages.StudyProtocol;
 

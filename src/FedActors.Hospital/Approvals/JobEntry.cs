@@ -1,4 +1,4 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;

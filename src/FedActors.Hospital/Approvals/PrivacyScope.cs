@@ -1,7 +1,7 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Approvals;
 

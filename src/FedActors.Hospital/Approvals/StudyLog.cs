@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 

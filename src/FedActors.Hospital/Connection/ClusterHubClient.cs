@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using FedActors.Hospital.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;

@@ -1,9 +1,11 @@
 using FedActors.Hospital.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;

@@ -4,7 +4,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Transport;

@@ -1,11 +1,13 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Data;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Monitoring;
 

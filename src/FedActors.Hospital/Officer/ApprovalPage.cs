@@ -6,6 +6,7 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Studies;
 using FedActors.Reports.Wording;
 

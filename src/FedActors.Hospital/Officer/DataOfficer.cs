@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using FedActors.Analyses;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Approvals;
@@ -7,10 +8,10 @@ using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using IdentityFolder = FedActors.Runtime.Membership.IdentityFolder;
 
 namespace FedActors.Hospital.Officer;

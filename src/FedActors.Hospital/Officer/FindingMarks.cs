@@ -1,8 +1,8 @@
 using System.Text;
 using FedActors.Data;
 using FedActors.Hospital.Faults;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Officer;
 

@@ -1,8 +1,9 @@
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
-using FedActors.Reports.Serving;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
+using FedActors.Web.Server;
 
 namespace FedActors.Hospital.Officer;
 

@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
@@ -6,6 +6,7 @@ using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Officer;
 

@@ -2,9 +2,9 @@ using System.Globalization;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Reports;
 using FedActors.Runtime.Commands;
 

@@ -2,14 +2,15 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Data;
 using FedActors.Data.Faults;
-using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
+using FedActors.Runners.Scripts.Folders;
 using FedActors.Runtime.Monitoring;
 using FedActors.Tables.Formulas;
 

@@ -3,8 +3,8 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Officer;

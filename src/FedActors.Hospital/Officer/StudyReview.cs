@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
@@ -11,13 +11,14 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using FedActors.Reports.Consoles;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Storage;
+using FedActors.Web.Components;
 
 namespace FedActors.Hospital.Officer;
 

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Policy;
 

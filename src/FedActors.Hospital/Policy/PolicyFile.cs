@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Hospital.Policy;

@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Hospital.Policy;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

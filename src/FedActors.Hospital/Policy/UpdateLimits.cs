@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Hospital.Records;
 

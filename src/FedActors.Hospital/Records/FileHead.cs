@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Hospital.Records;
 

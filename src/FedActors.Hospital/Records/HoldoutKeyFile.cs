@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Storage;

@@ -1,10 +1,11 @@
 using System.Text.Json;
 using FedActors.Data;
-using FedActors.Data.Scripts;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Setup;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Runners.Jobs;
+using FedActors.Runners.Scripts;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;

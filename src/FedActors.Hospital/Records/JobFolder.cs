@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;

@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 
 namespace FedActors.Hospital.Records;
 

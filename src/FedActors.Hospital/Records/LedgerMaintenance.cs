@@ -1,9 +1,10 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Records;
 

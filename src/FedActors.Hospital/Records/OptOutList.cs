@@ -3,8 +3,8 @@ using System.Text;
 using FedActors.Data.Faults;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Setup;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Records;
 

@@ -1,5 +1,7 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Policy;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Storage;

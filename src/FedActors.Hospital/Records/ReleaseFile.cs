@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Records;
 

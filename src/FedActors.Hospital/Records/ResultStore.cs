@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using FedActors.Core.Results;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
 

@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Setup;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Records;
 

@@ -4,8 +4,9 @@ using System.Text.Json.Serialization.Metadata;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;

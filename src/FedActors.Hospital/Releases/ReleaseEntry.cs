@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Releases;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Sessions;

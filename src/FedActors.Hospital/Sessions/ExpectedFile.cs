@@ -1,4 +1,4 @@
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Sessions;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Sessions;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Releases;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Sessions;

@@ -3,6 +3,7 @@ using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Sessions;
 

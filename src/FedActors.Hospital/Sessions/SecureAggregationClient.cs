@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Releases;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

@@ -1,6 +1,6 @@
+using FedActors.Analyses;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 

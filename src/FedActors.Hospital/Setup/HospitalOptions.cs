@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Data;
-using FedActors.Data.Processes;
 using FedActors.Hospital.Policy;
+using FedActors.Runners.Processes;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 

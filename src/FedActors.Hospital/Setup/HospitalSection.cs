@@ -5,6 +5,7 @@ using FedActors.Data.Sections;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
 using static FedActors.Runtime.Commands.OperatorRequest;
 

@@ -2,6 +2,7 @@ using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 using static FedActors.Hub.Api.Replies;
 using static FedActors.Runtime.Commands.OperatorRequest;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;

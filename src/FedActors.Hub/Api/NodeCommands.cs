@@ -1,5 +1,5 @@
-using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
 using static FedActors.Hub.Api.Replies;

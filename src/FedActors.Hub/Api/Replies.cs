@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Scheduling;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 
 namespace FedActors.Hub.Api;

@@ -5,6 +5,7 @@ using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Storage;

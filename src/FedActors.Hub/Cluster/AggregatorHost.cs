@@ -1,11 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
 using FedActors.Hub.Gateway;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;

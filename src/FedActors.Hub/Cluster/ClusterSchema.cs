@@ -1,8 +1,8 @@
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
 using FedActors.Protocol.Exchanges;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
-using static FedActors.Hub.Adding.AggregationProtocol;
+using static FedActors.Hub.Aggregation.AggregationProtocol;
 using static FedActors.Runtime.Storage.RecordSchema;
 
 namespace FedActors.Hub.Cluster;

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Transport;
 

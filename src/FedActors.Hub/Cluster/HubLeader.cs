@@ -1,12 +1,13 @@
 using Akka.Actor;
 using Akka.Pattern;
 using Akka.Persistence;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
+using FedActors.Hub.Blobs;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;

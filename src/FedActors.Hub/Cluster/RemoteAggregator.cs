@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;

@@ -1,5 +1,6 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.Hub.Gateway;
 

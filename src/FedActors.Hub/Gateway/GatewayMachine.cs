@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Gateway;

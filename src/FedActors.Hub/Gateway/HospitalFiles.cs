@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.Hub.Gateway;
 

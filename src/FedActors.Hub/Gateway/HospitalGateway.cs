@@ -1,5 +1,5 @@
 using Akka.Actor;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Transport;

@@ -1,6 +1,9 @@
 using System.Security.Cryptography;
+using FedActors.Protocol.Buffers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Gateway;

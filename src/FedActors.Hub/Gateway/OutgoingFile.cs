@@ -1,4 +1,5 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.Hub.Gateway;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Gateway;

@@ -5,6 +5,7 @@
 //  Shows:    a person who wrote down one link can detect every later change to the rounds up to that link.
 //  Limit:    if nobody wrote down a link, the chain cannot show that a whole journal was replaced.
 
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Rounds;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Blobs;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Rounds;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

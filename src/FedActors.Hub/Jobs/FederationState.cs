@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Blobs;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Rounds;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Jobs;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Jobs;
 

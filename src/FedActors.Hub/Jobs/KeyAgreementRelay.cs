@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Rounds;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;

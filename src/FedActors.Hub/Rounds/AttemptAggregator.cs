@@ -1,6 +1,6 @@
-using FedActors.Hub.Adding;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Machines;
-using static FedActors.Hub.Adding.AggregationProtocol;
+using static FedActors.Hub.Aggregation.AggregationProtocol;
 
 namespace FedActors.Hub.Rounds;
 

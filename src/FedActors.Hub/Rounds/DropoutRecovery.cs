@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

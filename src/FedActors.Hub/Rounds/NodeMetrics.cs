@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Rounds;
 

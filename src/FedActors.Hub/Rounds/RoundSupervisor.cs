@@ -1,5 +1,5 @@
 using Akka.Actor;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Actors;

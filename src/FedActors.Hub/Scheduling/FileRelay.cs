@@ -1,6 +1,6 @@
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Machines;
-using static FedActors.Hub.Adding.BlobProtocol;
+using static FedActors.Hub.Blobs.BlobProtocol;
 using static FedActors.Hub.Scheduling.SchedulerProtocol;
 
 namespace FedActors.Hub.Scheduling;

@@ -1,9 +1,10 @@
-using FedActors.Hub.Adding;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Scheduling;
 

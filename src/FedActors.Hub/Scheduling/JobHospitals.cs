@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

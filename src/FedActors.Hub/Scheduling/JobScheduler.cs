@@ -1,7 +1,7 @@
 using Akka.Actor;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Storage;

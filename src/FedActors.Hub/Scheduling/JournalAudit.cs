@@ -2,8 +2,8 @@ using Akka.Actor;
 using Akka.Persistence;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Scheduling;

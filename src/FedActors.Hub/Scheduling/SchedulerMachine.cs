@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Blobs;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Blobs;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

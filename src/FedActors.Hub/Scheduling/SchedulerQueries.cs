@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Blobs;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;

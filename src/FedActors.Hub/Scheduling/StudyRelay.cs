@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
-using FedActors.Protocol.Faults;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Hub.Scheduling;

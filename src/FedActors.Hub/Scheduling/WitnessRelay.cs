@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.Messages.WitnessProtocol;

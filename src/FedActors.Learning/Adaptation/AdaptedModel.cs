@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Learning.Export;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Learning.Adaptation;
 

@@ -1,9 +1,11 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -1,4 +1,4 @@
-using FedActors.Learning.Optimisers;
+using FedActors.Learning.Optimizers;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Learning.Algorithms;

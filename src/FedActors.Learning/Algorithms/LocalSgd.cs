@@ -1,6 +1,6 @@
 using FedActors.Core.Settings;
 using FedActors.Learning.Models;
-using FedActors.Learning.Optimisers;
+using FedActors.Learning.Optimizers;
 using FedActors.Protocol.Settings;
 using FedActors.Tables.Inputs;
 

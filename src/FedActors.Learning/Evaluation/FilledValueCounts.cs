@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;

@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;

@@ -1,8 +1,8 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Noisy;
 
 namespace FedActors.Learning.Evaluation;
 

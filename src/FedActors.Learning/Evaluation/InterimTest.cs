@@ -1,9 +1,10 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 

@@ -2,6 +2,8 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Groups;
 

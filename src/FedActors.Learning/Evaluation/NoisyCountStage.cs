@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Networks;

@@ -1,10 +1,11 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Noisy;
+using FedActors.Statistics.Inference;
 using FedActors.Statistics.NoisySums;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;

@@ -4,6 +4,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;

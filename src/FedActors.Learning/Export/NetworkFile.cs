@@ -4,12 +4,12 @@
 
 using System.Collections.Immutable;
 using System.Text.Json;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Export;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Core.Numerics;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Export;

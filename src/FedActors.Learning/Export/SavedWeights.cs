@@ -1,6 +1,6 @@
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Learning.Export;
 

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;

@@ -1,4 +1,4 @@
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 
 namespace FedActors.Learning.Models;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Learning.Models;

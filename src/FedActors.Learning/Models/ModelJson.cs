@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Designs;
 
 namespace FedActors.Learning.Models;

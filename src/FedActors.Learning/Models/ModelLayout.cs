@@ -8,8 +8,8 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Numerics;
+using FedActors.Core.Quantization;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Models;

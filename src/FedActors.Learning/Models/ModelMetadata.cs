@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Faults;
+using FedActors.Core.Quantization;
 using FedActors.Protocol.Settings;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 

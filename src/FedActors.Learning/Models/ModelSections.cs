@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 
 namespace FedActors.Learning.Models;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Tables.Faults;

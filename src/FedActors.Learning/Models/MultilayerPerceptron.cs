@@ -8,7 +8,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Models;

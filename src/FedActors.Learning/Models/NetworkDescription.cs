@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Models;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using FedActors.Core.Numerics;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Models;

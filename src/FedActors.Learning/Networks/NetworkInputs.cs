@@ -3,6 +3,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 

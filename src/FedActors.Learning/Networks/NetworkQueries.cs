@@ -1,8 +1,8 @@
 using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
 using FedActors.Learning.Models;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Networks;

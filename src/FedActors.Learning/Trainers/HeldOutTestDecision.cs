@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Steps;
 
 namespace FedActors.Learning.Trainers;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Identity;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Cryptography;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Learning.Trainers;
 

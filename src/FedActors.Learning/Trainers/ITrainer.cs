@@ -1,5 +1,5 @@
 using FedActors.Core.Steps;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
 

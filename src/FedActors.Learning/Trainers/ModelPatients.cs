@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;

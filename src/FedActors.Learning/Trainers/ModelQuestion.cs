@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Tables.Designs;
 using FedActors.Tables.PrivateQueries;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;

@@ -8,11 +8,12 @@
 //  FA-4035:  a running statistic was beyond its range.
 //  FA-4036:  the updates of a network or a script were rounded to steps above 1e-6.
 
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;

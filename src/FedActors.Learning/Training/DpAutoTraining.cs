@@ -1,8 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.AutoTuning;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.TuningFree;
 
 namespace FedActors.Learning.Training;
 

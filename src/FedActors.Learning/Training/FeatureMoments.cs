@@ -8,7 +8,7 @@ using System.Runtime.CompilerServices;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Describe;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;

@@ -6,17 +6,17 @@
 //  Noise:    a normal prior keeps the intercepts where the sum is mostly noise.
 //  Source:   Van Calster et al., BMC Med. 2019;17:230.
 
+using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Evaluation.Noisy;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Training;

@@ -1,6 +1,6 @@
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Learning.Training;
 

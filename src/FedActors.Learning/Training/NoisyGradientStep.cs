@@ -4,7 +4,7 @@
 //  Source:   Abadi et al., CCS 2016, Algorithm 1, with a public divisor. The update uses only released numbers.
 
 using System.Numerics.Tensors;
-using FedActors.Learning.Optimisers;
+using FedActors.Learning.Optimizers;
 using FedActors.Learning.Trainers;
 
 namespace FedActors.Learning.Training;

@@ -3,6 +3,7 @@ using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;

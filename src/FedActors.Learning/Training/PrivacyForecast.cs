@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;

@@ -10,10 +10,11 @@
 
 using System.Numerics.Tensors;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Learning.Training;
 

@@ -1,5 +1,5 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Statistics.Regression;

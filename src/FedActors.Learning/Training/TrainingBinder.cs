@@ -7,7 +7,7 @@ using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;

@@ -4,8 +4,9 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;

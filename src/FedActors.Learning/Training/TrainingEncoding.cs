@@ -1,4 +1,4 @@
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Identity;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Cryptography;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 
 namespace FedActors.Learning.Training;
 

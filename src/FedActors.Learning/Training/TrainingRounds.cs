@@ -1,12 +1,13 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;

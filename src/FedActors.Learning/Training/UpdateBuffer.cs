@@ -1,5 +1,5 @@
 using System.Buffers;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Models;
 
 namespace FedActors.Learning.Training;

@@ -10,7 +10,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Models;
 
 namespace FedActors.Learning.Training;

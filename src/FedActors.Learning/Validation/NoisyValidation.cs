@@ -3,7 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;

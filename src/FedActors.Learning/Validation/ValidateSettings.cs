@@ -4,6 +4,8 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Settings;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Statistics.Regression;
 
 namespace FedActors.Learning.Validation;

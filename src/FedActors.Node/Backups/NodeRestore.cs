@@ -1,5 +1,5 @@
 using System.Data.Common;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;

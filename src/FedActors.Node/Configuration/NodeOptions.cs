@@ -1,7 +1,7 @@
 using System.Net;
+using FedActors.Analyses;
 using FedActors.Hospital.Setup;
-using FedActors.Hub.Adding;
-using FedActors.Learning;
+using FedActors.Hub.Services;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;

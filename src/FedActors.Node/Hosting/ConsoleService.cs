@@ -1,8 +1,8 @@
 using FedActors.Hospital.Consoles;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Reports.Serving;
 using FedActors.Runtime.Membership;
+using FedActors.Web.Server;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

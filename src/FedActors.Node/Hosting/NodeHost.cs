@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Hosting;
-using FedActors.Data;
 using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;

@@ -1,12 +1,12 @@
 using Akka.Actor;
 using Akka.Hosting;
-using FedActors.Data;
 using FedActors.Hospital.Consoles;
 using FedActors.Node.Configuration;
 using FedActors.Node.Management;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;

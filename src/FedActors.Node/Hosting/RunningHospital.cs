@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Data;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
+using FedActors.Node.Diagnostics;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Monitoring;
 

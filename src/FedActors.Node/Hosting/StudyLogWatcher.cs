@@ -2,6 +2,7 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

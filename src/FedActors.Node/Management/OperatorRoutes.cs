@@ -2,6 +2,7 @@ using System.Net.ServerSentEvents;
 using System.Text.Encodings.Web;
 using System.Text.Json.Serialization;
 using FedActors.Hub.Api;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -1,4 +1,5 @@
 using FedActors.Node.Configuration;
+using FedActors.Node.Diagnostics;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
 

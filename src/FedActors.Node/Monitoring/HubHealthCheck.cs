@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net.NetworkInformation;
 using Akka.Actor;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

@@ -5,7 +5,7 @@ using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Hosting;

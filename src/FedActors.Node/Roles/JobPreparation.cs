@@ -6,8 +6,8 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Logs;
 

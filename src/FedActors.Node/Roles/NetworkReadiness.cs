@@ -1,16 +1,17 @@
 using System.Diagnostics;
 using FedActors.Core.Steps;
-using FedActors.Data.Networks;
-using FedActors.Data.Scripts;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Buffers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
+using FedActors.Runners.Networks;
+using FedActors.Runners.Processes;
 
 namespace FedActors.Node.Roles;
 

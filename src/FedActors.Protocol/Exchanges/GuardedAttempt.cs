@@ -8,10 +8,11 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using System.Security.Cryptography;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.Messages.RoundProtocol;
 

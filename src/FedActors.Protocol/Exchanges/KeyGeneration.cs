@@ -5,6 +5,7 @@
 //  Proof:    SecureAggregation.md, "Single vectors"
 
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -6,6 +6,7 @@
 //  Errors:   every secret is checked against its dealer's commitment before it changes the sum.
 
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

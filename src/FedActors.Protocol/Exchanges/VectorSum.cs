@@ -1,4 +1,5 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Buffers;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Identity;
 
@@ -57,7 +58,7 @@ public sealed class CanonicalWriter : IDisposable
 
     public CanonicalWriter Digest(Digest digest)
     {
-        digest.CopyTo(Field(Identity.Digest.Size));
+        digest.CopyTo(Field(Cryptography.Digest.Size));
         return this;
     }
 
@@ -91,7 +92,7 @@ public sealed class CanonicalWriter : IDisposable
     }
 
     /// <summary>The SHA-256 of all bytes written so far.</summary>
-    public Digest Hash() => Identity.Digest.Of(Written);
+    public Digest Hash() => Cryptography.Digest.Of(Written);
 
     /// <summary>Returns <see cref="Hash"/> and disposes this writer.</summary>
     public Digest Seal()

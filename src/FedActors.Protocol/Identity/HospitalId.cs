@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Identity;
 

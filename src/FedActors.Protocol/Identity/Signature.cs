@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Identity;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Identity;
 

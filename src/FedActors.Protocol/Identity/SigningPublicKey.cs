@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Identity;
 

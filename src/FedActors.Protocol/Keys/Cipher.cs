@@ -8,8 +8,8 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Security.Cryptography;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Keys;
 

@@ -5,8 +5,9 @@
 //  Errors:   a point off the curve is refused before any secret touches it.
 
 using System.Security.Cryptography;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Keys;
 

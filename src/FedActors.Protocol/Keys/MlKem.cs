@@ -6,8 +6,8 @@
 //  Limit:    the library's copies of a private key cannot be wiped. They live only during one call.
 
 using System.Security.Cryptography;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Randomness;
 using Org.BouncyCastle.Crypto.Kems;
 using Org.BouncyCastle.Crypto.Parameters;
 using Org.BouncyCastle.Security;

@@ -1,3 +1,4 @@
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Keys;

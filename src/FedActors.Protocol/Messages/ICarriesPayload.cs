@@ -1,4 +1,4 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.Protocol.Messages;
 

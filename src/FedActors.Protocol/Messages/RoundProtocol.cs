@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Messages;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;

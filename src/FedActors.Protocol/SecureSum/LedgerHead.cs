@@ -1,5 +1,6 @@
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.SecureSum;
 

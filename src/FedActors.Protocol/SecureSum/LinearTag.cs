@@ -12,7 +12,8 @@ using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Buffers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;

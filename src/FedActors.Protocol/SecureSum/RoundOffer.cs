@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.SecureSum;

@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.Protocol.SecureSum;
 

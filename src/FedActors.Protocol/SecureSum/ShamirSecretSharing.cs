@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.SecureSum;
 

@@ -6,6 +6,7 @@
 
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 

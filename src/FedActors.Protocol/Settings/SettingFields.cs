@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Reflection;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Settings;
 

@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Studies;
 

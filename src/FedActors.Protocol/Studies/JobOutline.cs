@@ -1,5 +1,5 @@
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 

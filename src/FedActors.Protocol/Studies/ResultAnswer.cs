@@ -1,4 +1,5 @@
 using System.Text.Json;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 

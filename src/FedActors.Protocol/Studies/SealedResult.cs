@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Payloads;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Studies;
 

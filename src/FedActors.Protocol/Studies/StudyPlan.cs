@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Protocol.Studies;
 

@@ -1,8 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Reports.Wording;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,6 +1,6 @@
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Comparisons;
 

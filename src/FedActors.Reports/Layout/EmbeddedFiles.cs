@@ -1,16 +1,18 @@
+using System.Reflection;
 using Microsoft.AspNetCore.Components;
 
 namespace FedActors.Reports.Layout;
 
-/// <summary>The style sheets and the script that the assembly holds.</summary>
+/// <summary>Reads the style sheets and scripts that are embedded in an assembly.</summary>
 public static class EmbeddedFiles
 {
     internal static MarkupString ReportStyle { get; } = new(Read("report.css"));
 
-    /// <summary>The text of <c>report.css</c>, <c>console.css</c> or <c>live.js</c>.</summary>
-    public static string Read(string name)
+    /// <param name="assembly">By default, that of the reports.</param>
+    public static string Read(string name, Assembly? assembly = null)
     {
-        using var reader = new StreamReader(typeof(EmbeddedFiles).Assembly.GetManifestResourceStream(name)!);
+        assembly ??= typeof(EmbeddedFiles).Assembly;
+        using var reader = new StreamReader(assembly.GetManifestResourceStream(name)!);
         return reader.ReadToEnd();
     }
 }

@@ -1,6 +1,6 @@
 using System.Globalization;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Studies;
 using FedActors.Reports.Wording;
 

@@ -1,5 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Plots;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;

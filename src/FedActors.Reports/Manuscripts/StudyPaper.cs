@@ -4,6 +4,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Cards;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Plots;
 using FedActors.Reports.Studies;
 using FedActors.Reports.Wording;
 

@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Reports.Papers;
 

@@ -1,11 +1,11 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Reports.Papers;
 

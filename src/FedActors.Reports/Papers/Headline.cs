@@ -2,6 +2,7 @@ using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Survival;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Effects;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Papers;

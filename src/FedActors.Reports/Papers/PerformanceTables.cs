@@ -1,7 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Reports.Papers;
 

@@ -1,4 +1,4 @@
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Reports.Plots;
 

@@ -4,6 +4,7 @@ using FedActors.Reports.Comparisons;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using Microsoft.AspNetCore.Components;

@@ -1,6 +1,6 @@
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Sections;
 

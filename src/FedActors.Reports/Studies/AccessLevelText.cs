@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Studies;

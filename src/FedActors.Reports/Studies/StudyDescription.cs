@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Studies;
-using FedActors.Learning;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;

@@ -1,7 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Reports.TableOne;
 

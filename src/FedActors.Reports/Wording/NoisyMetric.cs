@@ -1,5 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Wording;
 

@@ -1,8 +1,9 @@
 using System.Globalization;
 using FedActors.Core.Results;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Reports.Wording;
 

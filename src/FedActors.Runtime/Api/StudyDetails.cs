@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 

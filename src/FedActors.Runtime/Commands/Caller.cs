@@ -1,3 +1,4 @@
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;

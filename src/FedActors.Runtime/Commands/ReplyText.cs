@@ -1,4 +1,4 @@
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Api;
 using static FedActors.Runtime.Commands.OperatorRequest;
 

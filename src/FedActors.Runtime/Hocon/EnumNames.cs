@@ -1,4 +1,4 @@
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Runtime.Hocon;
 

@@ -6,8 +6,8 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Runtime.Hocon;
 

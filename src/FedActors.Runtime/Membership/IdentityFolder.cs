@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Membership;

@@ -1,5 +1,5 @@
 using System.Data.Common;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Runtime.Storage;
 

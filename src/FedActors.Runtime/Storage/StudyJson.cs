@@ -3,7 +3,9 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Storage;

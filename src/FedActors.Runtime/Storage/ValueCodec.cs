@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Runtime.Serialization;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using Google.Protobuf;
-using CoreBytes = FedActors.Protocol.Identity.ByteString;
+using CoreBytes = FedActors.Protocol.Cryptography.ByteString;
 using ProtoBytes = Google.Protobuf.ByteString;
 
 namespace FedActors.Runtime.Storage;

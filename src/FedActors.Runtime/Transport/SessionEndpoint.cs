@@ -1,4 +1,5 @@
 using System.Buffers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using static FedActors.Runtime.Transport.SessionProtocol;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Payloads;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Runtime.Transport;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.VectorCodes;
-using FedActors.Data.Scripts;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
+using FedActors.Runners.Scripts;
 using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;

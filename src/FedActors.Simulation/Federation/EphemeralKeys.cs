@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Hospital.Sessions;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Simulation.Federation;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Learning;
 using FedActors.Protocol.SecureSum;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 
 namespace FedActors.Simulation.Federation;
 

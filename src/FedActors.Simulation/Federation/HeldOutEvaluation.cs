@@ -2,7 +2,7 @@ using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Training;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 

@@ -1,8 +1,8 @@
 using FedActors.Core.Steps;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;

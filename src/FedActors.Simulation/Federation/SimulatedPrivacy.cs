@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Federation;

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 

@@ -4,6 +4,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Data.Sections;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Simulation.Patients;

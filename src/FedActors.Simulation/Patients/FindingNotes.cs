@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 

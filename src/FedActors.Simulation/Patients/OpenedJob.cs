@@ -1,18 +1,18 @@
 using System.Collections.Immutable;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Core.VectorCodes;
-using FedActors.Data.Networks;
-using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
+using FedActors.Runners.Networks;
+using FedActors.Runners.Scripts.Folders;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;
 

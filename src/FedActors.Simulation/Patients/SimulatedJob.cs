@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Data.Scripts;
 using FedActors.Data.Queries;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Runners.Scripts;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 

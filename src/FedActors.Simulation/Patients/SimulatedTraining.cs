@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Steps;
-using FedActors.Data.Scripts;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
+using FedActors.Runners.Scripts;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 

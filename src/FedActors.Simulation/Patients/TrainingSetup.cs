@@ -4,6 +4,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using FedActors.Data.Scripts;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Runners.Scripts;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 

@@ -6,6 +6,7 @@ using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;

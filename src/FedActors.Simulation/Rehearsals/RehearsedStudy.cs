@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Studies;
-using FedActors.Learning;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;

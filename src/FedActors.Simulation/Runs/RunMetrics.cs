@@ -10,6 +10,8 @@ using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Classification;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 

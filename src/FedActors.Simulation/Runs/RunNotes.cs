@@ -1,7 +1,7 @@
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Simulation.Runs;
 

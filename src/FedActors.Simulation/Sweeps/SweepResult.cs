@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Simulation.Sweeps;

@@ -3,7 +3,7 @@
 //            (standardised differences). They equal R's oneway.test, kruskal.test, chisq.test and fisher.test.
 
 using FedActors.Core.Results;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using MathNet.Numerics;
 
 namespace FedActors.Statistics.Describe;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Tables.Numerics;
+using FedActors.Core.Numerics;
 
 //  Histograms of the numbers of all hospitals
 //  Error:    quantiles are read from a histogram with 60 equal bins between mean ± 3 deviations, so they are off by at

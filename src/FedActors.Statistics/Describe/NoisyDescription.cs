@@ -3,6 +3,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;

@@ -5,7 +5,7 @@
 //            which is a hundredth of a standard deviation near the mean. The result states the bound.
 
 using System.Collections.Immutable;
-using FedActors.Tables.Numerics;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Statistics.Describe;
 

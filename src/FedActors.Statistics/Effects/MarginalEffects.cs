@@ -6,15 +6,14 @@
 
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 

@@ -6,7 +6,7 @@
 
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

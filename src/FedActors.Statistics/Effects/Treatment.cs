@@ -1,9 +1,10 @@
 using System.Globalization;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 

@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Statistics.Evaluation.Classification;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 

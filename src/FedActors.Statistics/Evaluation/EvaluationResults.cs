@@ -1,5 +1,6 @@
 using System.Text.Json;
 using FedActors.Core.Results;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Statistics.Evaluation;
 

@@ -1,7 +1,12 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Evaluation.Classification;
+using FedActors.Statistics.Evaluation.Continuous;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Evaluation.Noisy;
+using FedActors.Statistics.Evaluation.TimeToEvent;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation;

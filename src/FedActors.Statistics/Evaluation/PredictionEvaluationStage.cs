@@ -1,6 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Statistics.Evaluation.Classification;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 

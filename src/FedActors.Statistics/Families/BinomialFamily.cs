@@ -4,7 +4,6 @@ using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Numerics;
 
 namespace FedActors.Statistics.Families;
 

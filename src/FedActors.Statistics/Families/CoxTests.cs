@@ -5,10 +5,10 @@
 
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Families;

@@ -7,8 +7,6 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Numerics;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;

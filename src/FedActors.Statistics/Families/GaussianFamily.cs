@@ -1,9 +1,9 @@
+using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;

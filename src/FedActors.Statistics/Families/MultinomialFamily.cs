@@ -8,7 +8,6 @@ using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;

@@ -1,9 +1,9 @@
+using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 //  The negative binomial fit

@@ -9,7 +9,6 @@ using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;

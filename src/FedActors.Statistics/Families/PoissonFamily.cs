@@ -1,10 +1,10 @@
-using FedActors.Protocol.Numerics;
+using FedActors.Core.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using MathNet.Numerics;
 
 namespace FedActors.Statistics.Families;

@@ -9,7 +9,6 @@ using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Patients;
 using MathNet.Numerics.LinearAlgebra;
 

@@ -3,7 +3,6 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;

@@ -5,13 +5,11 @@
 //  Source:   Patterson, Thompson, Biometrika 1971;58:545 (REML); Bates et al., J. Stat. Softw. 2015;67(1), 3.4.
 
 using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Numerics;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 

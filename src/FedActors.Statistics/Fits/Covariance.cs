@@ -5,8 +5,7 @@
 //  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 4.4; Liang, Zeger, Biometrika 1986;73:13.
 //  Holds:    at the minimum without a penalty. With a penalty, it is approximate.
 
-using FedActors.Statistics.Numerics;
-using FedActors.Tables.Numerics;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Statistics.Fits;
 

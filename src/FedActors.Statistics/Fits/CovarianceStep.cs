@@ -1,5 +1,4 @@
 using FedActors.Core.Numerics;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Fits;

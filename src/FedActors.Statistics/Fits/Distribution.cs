@@ -1,4 +1,4 @@
-using FedActors.Tables.Numerics;
+using FedActors.Core.Numerics;
 
 //  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 2.
 

@@ -1,6 +1,6 @@
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Fits;
 

@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Fits;

@@ -1,5 +1,5 @@
 using System.Numerics.Tensors;
-using FedActors.Tables.Numerics;
+using FedActors.Core.Numerics;
 using FedActors.Tables.Patients;
 
 //  The sums of a generalised linear model

@@ -6,7 +6,7 @@
 //  Repeats:  only the basic operations and square roots, in a fixed order. Every platform gives the same bits.
 
 using FedActors.Core.Numerics;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
 

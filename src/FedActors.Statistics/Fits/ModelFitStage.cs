@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 

@@ -1,5 +1,4 @@
 using FedActors.Core.Numerics;
-using FedActors.Statistics.Numerics;
 
 namespace FedActors.Statistics.Fits;
 

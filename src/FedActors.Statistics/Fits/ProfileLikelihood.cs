@@ -6,7 +6,6 @@
 //  Source:   Patefield, Sankhya B 1977;39:92.
 
 using FedActors.Core.Numerics;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Fits;

@@ -1,4 +1,4 @@
-using FedActors.Tables.Numerics;
+using FedActors.Core.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Fits;

@@ -7,15 +7,13 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;

@@ -6,11 +6,9 @@
 //  Source:   van Buuren, "Flexible Imputation of Missing Data", 2018, ch. 7.3; HospitalIntercept.cs.
 
 using FedActors.Core.Numerics;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Numerics;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Imputation;

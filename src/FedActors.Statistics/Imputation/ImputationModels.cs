@@ -1,8 +1,7 @@
 using FedActors.Core.Numerics;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Imputation;

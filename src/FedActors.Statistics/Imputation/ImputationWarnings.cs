@@ -1,5 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

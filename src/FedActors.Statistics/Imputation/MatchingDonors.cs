@@ -5,7 +5,7 @@
 //  Source:   van Buuren, "Flexible Imputation of Missing Data", 2018, ch. 3.4; Siddique, Belin, Stat. Med. 2008;27:83.
 
 using FedActors.Core.Numerics;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Imputation;

@@ -4,7 +4,7 @@
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Imputation;
 

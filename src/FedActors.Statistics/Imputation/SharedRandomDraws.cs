@@ -1,8 +1,8 @@
 //  Source:   Marsaglia, Bray, SIAM Rev. 1964;6:260 (normal); Marsaglia, Tsang, ACM TOMS 2000;26:363 (gamma).
 //  Repeats:  only the basic operations and square roots. MathNet and Math.Log differ between platforms.
 
-using FedActors.Protocol.Numerics;
-using FedActors.Tables.Numerics;
+using FedActors.Core.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Statistics.Imputation;
 

@@ -1,6 +1,6 @@
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;

@@ -6,8 +6,8 @@
 //  Source:   Huber, Ann. Math. Stat. 1964;35:73. Avella-Medina, Bradshaw, Loh, Ann. Stat. 2023;51:2067.
 
 using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;

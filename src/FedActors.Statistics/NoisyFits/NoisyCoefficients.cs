@@ -8,7 +8,6 @@
 using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
 using FedActors.Statistics.NoisySums;
-using FedActors.Statistics.Numerics;
 
 namespace FedActors.Statistics.NoisyFits;
 

@@ -1,5 +1,5 @@
+using FedActors.Core.Numerics;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;

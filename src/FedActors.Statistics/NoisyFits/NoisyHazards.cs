@@ -6,7 +6,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Numerics;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;

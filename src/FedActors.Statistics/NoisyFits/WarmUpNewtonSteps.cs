@@ -1,7 +1,6 @@
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Statistics.Numerics;
 
 namespace FedActors.Statistics.NoisyFits;
 

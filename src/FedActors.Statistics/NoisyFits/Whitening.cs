@@ -1,6 +1,5 @@
 using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
-using FedActors.Statistics.Numerics;
 
 namespace FedActors.Statistics.NoisyFits;
 

@@ -4,7 +4,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

@@ -1,5 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Statistics.NoisySums;

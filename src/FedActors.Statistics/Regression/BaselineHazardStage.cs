@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Numerics;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Statistics.Families;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Questions;

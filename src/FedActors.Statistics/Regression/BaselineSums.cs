@@ -7,7 +7,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.TimeToEvent;
+using FedActors.Statistics.Fits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
 

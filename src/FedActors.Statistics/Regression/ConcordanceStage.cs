@@ -1,8 +1,10 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;

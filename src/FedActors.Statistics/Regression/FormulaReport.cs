@@ -1,9 +1,8 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;

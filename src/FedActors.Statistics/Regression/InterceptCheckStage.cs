@@ -2,15 +2,14 @@
 //      At the pooled estimates, each hospital finds its own best intercept. One Newton step with the sums of these rows
 //      says how far each estimate would move with strata(hospital). For a linear regression, the step is exact.
 
+using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;

@@ -4,11 +4,12 @@
 //  Error:    none for a linear regression. For a logistic one, the step is the first of a refit.
 //  Source:   Pregibon, Ann. Statist. 1981;9:705.
 
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

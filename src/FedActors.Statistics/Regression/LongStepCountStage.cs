@@ -1,6 +1,6 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;

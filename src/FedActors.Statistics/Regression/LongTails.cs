@@ -6,8 +6,7 @@
 
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;

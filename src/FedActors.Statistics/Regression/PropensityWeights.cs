@@ -3,11 +3,12 @@
 //      t is 1 (ate), e (att) or e (1 - e) (overlap).
 //  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390; Austin, Stuart, Stat. Med. 2015;34:3661 (balance).
 
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;

@@ -3,7 +3,7 @@
 //      of the true effects. Each estimate then has the weight 1 / (its variance + tau²).
 //  Source:   DerSimonian, Laird, Control. Clin. Trials 1986;7:177; Higgins, Thompson, Stat. Med. 2002;21:1539 (I²).
 
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Regression;
 

@@ -4,7 +4,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Effects;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;

@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Faults;

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Statistics.Regression;

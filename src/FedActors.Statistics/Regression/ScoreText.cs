@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 

@@ -1,4 +1,4 @@
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 
 //  Kaplan-Meier and Aalen-Johansen
 //      As in R, a patient who is censored at the time of an event is at risk of it.

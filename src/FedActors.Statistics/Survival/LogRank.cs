@@ -1,8 +1,8 @@
 using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Inference;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Questions;

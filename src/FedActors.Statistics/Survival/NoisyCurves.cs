@@ -7,7 +7,7 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;

@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;

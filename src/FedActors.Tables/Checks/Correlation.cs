@@ -1,5 +1,5 @@
 using FedActors.Core.Numerics;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Tables.Checks;
 

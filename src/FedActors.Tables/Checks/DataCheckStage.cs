@@ -1,7 +1,7 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Questions;
 

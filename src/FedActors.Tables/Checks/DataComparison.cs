@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;

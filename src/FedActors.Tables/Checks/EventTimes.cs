@@ -6,7 +6,7 @@
 //                      the others' hazard. That is no fault, and it explains other shares and other times.
 
 using FedActors.Core.Results;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;

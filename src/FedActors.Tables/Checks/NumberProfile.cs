@@ -3,7 +3,7 @@
 //      heap:       one value is far more frequent than the next, and the others have no such value.
 //      far:        the means lie far apart, as they are or as logarithms. Another unit shifts the logarithms.
 
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Tables.Checks;
 

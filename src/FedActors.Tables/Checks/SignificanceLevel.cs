@@ -1,4 +1,4 @@
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Tables.Checks;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;

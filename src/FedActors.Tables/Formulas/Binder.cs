@@ -7,8 +7,8 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using FedActors.Core.Dictionaries;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Formulas;

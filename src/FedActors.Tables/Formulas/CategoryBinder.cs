@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Tables.Formulas;
 

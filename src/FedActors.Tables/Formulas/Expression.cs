@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Formulas;

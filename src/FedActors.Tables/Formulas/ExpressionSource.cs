@@ -1,4 +1,5 @@
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Tables.Formulas;
 

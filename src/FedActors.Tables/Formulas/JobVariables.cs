@@ -7,6 +7,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 

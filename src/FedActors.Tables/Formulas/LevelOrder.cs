@@ -1,4 +1,4 @@
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Formulas;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Tables.Formulas;

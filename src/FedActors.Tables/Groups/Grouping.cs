@@ -1,4 +1,4 @@
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Tables.Groups;

@@ -4,6 +4,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;

@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Tables.Groups;

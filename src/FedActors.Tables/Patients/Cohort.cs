@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

@@ -6,7 +6,7 @@
 //            federation.
 
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;

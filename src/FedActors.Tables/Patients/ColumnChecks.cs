@@ -11,6 +11,7 @@
 using System.Text.RegularExpressions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 using MathNet.Numerics.Statistics;

@@ -4,7 +4,7 @@
 //  Why:      Array.Sort needs a third of a second for a million hashes, because it is not compiled ahead.
 
 using System.Runtime.CompilerServices;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 
 namespace FedActors.Tables.Patients;
 

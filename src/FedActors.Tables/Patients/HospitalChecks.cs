@@ -5,9 +5,8 @@
 //  Words:      a hospital writes numbers where others write words, or has none of the words of the others.
 
 using System.Text.RegularExpressions;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Tables.Patients;
 

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Tables.Patients;
 

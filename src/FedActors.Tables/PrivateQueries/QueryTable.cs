@@ -1,10 +1,10 @@
 //  From a hospital's table to one patient at a time
 //      Computes every expression of a private query for every row, and replaces each unused row with a stand-in of
 //      zeros. The query then runs for every sampled patient. So a patient costs the same work, selected or not.
-//  Proof:    FedActors.Core/Privacy/ClippedSum.md
+//  Proof:    FedActors.Core/Privacy/Clipping/ClippedSum.md
 
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
 

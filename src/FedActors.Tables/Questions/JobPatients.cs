@@ -1,5 +1,6 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;

@@ -1,10 +1,12 @@
 using System.Text.Json.Nodes;
+using FedActors.Cli.Output;
 using FedActors.Client.JobFiles;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Cli.Tests.Results;
 

@@ -1,6 +1,6 @@
 using FedActors.Client.JobFiles;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 

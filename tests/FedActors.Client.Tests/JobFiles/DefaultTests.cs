@@ -1,11 +1,12 @@
 using System.Collections;
 using System.Globalization;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Client.Tests.JobFiles;
 

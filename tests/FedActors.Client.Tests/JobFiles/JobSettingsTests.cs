@@ -1,8 +1,8 @@
+using FedActors.Analyses;
 using FedActors.Core.Settings;
-using FedActors.Learning;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Client.Tests.JobFiles;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Client.Tests.JobFiles;

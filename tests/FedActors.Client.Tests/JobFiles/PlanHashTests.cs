@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Learning.Models;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;

@@ -1,12 +1,12 @@
 using System.Collections;
 using System.Collections.Immutable;
 using System.Reflection;
+using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;

@@ -1,6 +1,6 @@
 using FedActors.Client.JobFiles;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

@@ -1,5 +1,5 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Tests.Privacy;

@@ -1,7 +1,8 @@
 using CsCheck;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Protocol.SecureSum;
-using static FedActors.Core.Tests.Privacy.Ledgers;
+using static FedActors.Core.Tests.Privacy.TestLedgers;
 
 namespace FedActors.Core.Tests.Privacy;
 

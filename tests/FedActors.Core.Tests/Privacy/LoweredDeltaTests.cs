@@ -1,4 +1,5 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Tests.Privacy;

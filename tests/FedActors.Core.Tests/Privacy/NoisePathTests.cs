@@ -1,7 +1,8 @@
 using System.Reflection;
 using System.Reflection.Emit;
-using FedActors.Core.Privacy;
-using FedActors.Protocol.Numerics;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Privacy.Sampling;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Tests.Privacy;
 

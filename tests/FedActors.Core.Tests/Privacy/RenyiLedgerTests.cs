@@ -1,5 +1,6 @@
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Settings;
 using FedActors.Protocol.SecureSum;
 

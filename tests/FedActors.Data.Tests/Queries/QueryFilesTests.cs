@@ -4,8 +4,8 @@ using System.Text;
 using DuckDB.NET.Data;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 

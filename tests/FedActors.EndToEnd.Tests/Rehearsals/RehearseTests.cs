@@ -4,7 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Hospital.Records;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
 using FedActors.Learning.Export;

@@ -1,7 +1,7 @@
 using System.Data.Common;
 using System.Diagnostics;
 using System.Runtime.Versioning;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Results;
 using FedActors.Node.Configuration;
 using FedActors.Simulation.Rehearsals;

@@ -1,7 +1,7 @@
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Releases;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.TestKit;
 

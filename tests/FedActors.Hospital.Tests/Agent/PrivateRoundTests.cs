@@ -1,15 +1,17 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Privacy.Ledgers;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Hospital.Tests.Agent;

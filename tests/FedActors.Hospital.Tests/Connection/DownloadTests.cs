@@ -1,5 +1,5 @@
 using FedActors.Hospital.Connection;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Hospital.Tests.Connection;
 

@@ -1,4 +1,4 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;

@@ -1,19 +1,19 @@
+using FedActors.Analyses;
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
-using FedActors.Learning;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.TestKit.Tables;
 

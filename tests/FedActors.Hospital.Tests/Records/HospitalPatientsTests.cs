@@ -1,8 +1,9 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
+using FedActors.Runners.Jobs;
 using FedActors.Runtime.Storage;
 using NUnit.Framework.Constraints;
 

@@ -1,8 +1,10 @@
 using System.Runtime.Versioning;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Records;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Storage;
 

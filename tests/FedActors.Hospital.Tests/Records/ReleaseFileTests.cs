@@ -1,8 +1,8 @@
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Tests.Records;
 

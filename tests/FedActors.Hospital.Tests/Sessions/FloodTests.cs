@@ -3,6 +3,7 @@ using FedActors.Hospital.Releases;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;

@@ -1,6 +1,7 @@
 using FedActors.Core.Settings;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -1,9 +1,11 @@
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
 using FedActors.Hub.Cluster;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Tests.Cluster;

@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
 using FedActors.Hub.Cluster;
 using FedActors.Runtime.Transport;
 

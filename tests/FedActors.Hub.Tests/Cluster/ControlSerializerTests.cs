@@ -5,7 +5,7 @@ using FedActors.Hub.Cluster;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
-using static FedActors.Hub.Adding.AggregationProtocol;
+using static FedActors.Hub.Aggregation.AggregationProtocol;
 
 namespace FedActors.Hub.Tests.Cluster;
 

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
 using static FedActors.Hub.Gateway.GatewayMachine;

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Transport;

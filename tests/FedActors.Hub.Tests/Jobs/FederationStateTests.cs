@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Jobs;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Tests.Jobs;

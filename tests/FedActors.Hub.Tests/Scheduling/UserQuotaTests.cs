@@ -1,6 +1,6 @@
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;

@@ -1,12 +1,13 @@
 using CsCheck;
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;

@@ -1,8 +1,8 @@
 using FedActors.Core.Dictionaries;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using CsCheck;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Tables.Inputs;

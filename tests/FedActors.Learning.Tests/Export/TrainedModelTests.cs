@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;

@@ -1,5 +1,5 @@
 using FedActors.Learning.Models;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 

@@ -2,7 +2,7 @@ using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;

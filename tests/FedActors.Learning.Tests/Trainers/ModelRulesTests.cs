@@ -1,7 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Tests.Trainers;

@@ -1,6 +1,6 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

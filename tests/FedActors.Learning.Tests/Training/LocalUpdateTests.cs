@@ -1,6 +1,6 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Statistics.Evaluation;

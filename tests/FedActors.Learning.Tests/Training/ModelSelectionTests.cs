@@ -1,6 +1,6 @@
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Learning.Tests.Training;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using CsCheck;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Learning.Optimisers;
+using FedActors.Learning.Optimizers;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;

@@ -1,6 +1,6 @@
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -1,10 +1,11 @@
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Numerics;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Randomness;
+using FedActors.Statistics.Evaluation.Classification;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 

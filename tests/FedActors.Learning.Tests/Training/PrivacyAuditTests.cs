@@ -1,7 +1,7 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Tests.Privacy;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;

@@ -1,5 +1,5 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;

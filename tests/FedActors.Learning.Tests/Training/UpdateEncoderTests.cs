@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Tables.Inputs;

@@ -1,10 +1,10 @@
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
-using FedActors.Learning;
 using FedActors.Learning.Training;
-using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Node.Tests.Configuration;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using FedActors.Protocol.Faults;
-using FedActors.Reports.Consoles;
-using FedActors.Reports.Serving;
 using FedActors.Runtime.Membership;
+using FedActors.Web.Components;
+using FedActors.Web.Server;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Time.Testing;

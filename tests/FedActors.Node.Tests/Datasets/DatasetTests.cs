@@ -6,8 +6,9 @@ using FedActors.Hospital.Setup;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Runners.Jobs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
 using FedActors.PetabridgeCmd;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

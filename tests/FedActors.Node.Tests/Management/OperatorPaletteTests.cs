@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Client.Connection;
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Core.Steps;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Simulation.Federation;

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;

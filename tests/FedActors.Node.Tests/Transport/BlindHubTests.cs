@@ -1,20 +1,20 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
+using FedActors.Analyses;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Scheduling;
-using FedActors.Learning;
 using FedActors.Node.Hosting;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Simulation.Rehearsals;
-using KeptFile = FedActors.Hospital.Sessions.JobFileKind;
 
 namespace FedActors.Node.Tests.Transport;
 

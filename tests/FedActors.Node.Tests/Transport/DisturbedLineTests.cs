@@ -4,12 +4,13 @@ using Akka.Actor;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Sessions;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Services;
 using FedActors.Learning.Models;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Simulation.Federation;
 
 namespace FedActors.Node.Tests.Transport;

@@ -3,8 +3,10 @@ using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Gateway;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;
 

@@ -9,6 +9,7 @@ using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
 using FedActors.Hub.Tests.Cluster;
 using FedActors.Node.Configuration;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;

@@ -1,4 +1,5 @@
 using CsCheck;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Tests.Identity;

@@ -1,4 +1,4 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Tests.Identity;
 

@@ -1,6 +1,7 @@
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Protocol.Tests.Identity;
 

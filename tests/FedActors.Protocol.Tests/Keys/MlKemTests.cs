@@ -1,6 +1,6 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using Org.BouncyCastle.Crypto.Parameters;
 
 namespace FedActors.Protocol.Tests.Keys;

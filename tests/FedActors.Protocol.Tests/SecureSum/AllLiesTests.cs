@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.Messages.RoundProtocol;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

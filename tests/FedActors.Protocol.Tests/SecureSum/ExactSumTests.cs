@@ -1,5 +1,5 @@
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Tests.SecureSum;

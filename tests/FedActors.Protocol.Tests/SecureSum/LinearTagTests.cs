@@ -1,4 +1,4 @@
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 

@@ -1,4 +1,5 @@
 using System.Reflection;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

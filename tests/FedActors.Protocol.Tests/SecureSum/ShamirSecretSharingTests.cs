@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Tests.SecureSum;

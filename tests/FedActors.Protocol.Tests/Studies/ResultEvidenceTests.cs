@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

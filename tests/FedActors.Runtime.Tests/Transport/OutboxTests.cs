@@ -1,6 +1,6 @@
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
 

@@ -1,6 +1,7 @@
 using CsCheck;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Runtime.Tests.Transport;

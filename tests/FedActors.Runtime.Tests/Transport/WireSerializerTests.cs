@@ -5,6 +5,7 @@ using CsCheck;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;

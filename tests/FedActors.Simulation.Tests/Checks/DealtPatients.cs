@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using FedActors.Analyses;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;

@@ -1,5 +1,5 @@
 using FedActors.Client.JobFiles;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Monitoring;

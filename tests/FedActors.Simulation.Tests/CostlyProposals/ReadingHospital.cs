@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
-using FedActors.Learning;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;

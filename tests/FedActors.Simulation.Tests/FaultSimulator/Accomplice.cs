@@ -1,6 +1,7 @@
 using FedActors.Core.Steps;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Gateway;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;

@@ -2,13 +2,14 @@ using System.Text;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Hospital.Faults;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

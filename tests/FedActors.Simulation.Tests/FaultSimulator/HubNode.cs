@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
+using FedActors.Hub.Aggregation;
+using FedActors.Hub.Blobs;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Services;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.SecureSum;

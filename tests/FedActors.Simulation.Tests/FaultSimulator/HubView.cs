@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 

@@ -13,10 +13,12 @@ using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 

@@ -1,6 +1,8 @@
 using FedActors.Hub.Gateway;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

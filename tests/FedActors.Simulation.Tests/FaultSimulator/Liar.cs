@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using static FedActors.Protocol.Messages.RoundProtocol;

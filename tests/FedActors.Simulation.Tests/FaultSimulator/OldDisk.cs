@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

@@ -1,8 +1,10 @@
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Payloads;
 using FedActors.Runtime.Transport;
 using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
 

@@ -1,6 +1,7 @@
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
+using FedActors.Protocol.Payloads;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;

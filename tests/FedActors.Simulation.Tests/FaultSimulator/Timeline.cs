@@ -1,4 +1,4 @@
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

@@ -98,7 +98,7 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
     private static string Describe(string name, byte[] content)
     {
         if (!content.AsSpan().StartsWith("PK"u8))
-            return $"{name} {Protocol.Identity.Digest.Of(content)}";
+            return $"{name} {Protocol.Cryptography.Digest.Of(content)}";
         using var archive = new ZipArchive(new MemoryStream(content));
         var parts = archive.Entries.Where(entry => !entry.Name.EndsWith(".rels", StringComparison.Ordinal));
         return $"{name} {string.Join(' ', parts.Select(entry => $"{entry.FullName}={entry.Crc32}").Order())}";

@@ -3,7 +3,9 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Payloads;
 
 namespace FedActors.Simulation.Tests.LyingHub;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using FedActors.Client.Sealed;
+using FedActors.Client.Verification;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests.LyingHub;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Statistics.Families;
 using FedActors.Tables.Formulas;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Learning;
+using FedActors.Analyses;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Core.Settings;
-using FedActors.Learning;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

@@ -3,7 +3,7 @@ using System.Numerics.Tensors;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;

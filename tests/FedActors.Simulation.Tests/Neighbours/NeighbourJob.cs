@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
+using FedActors.Analyses;
+using FedActors.Core.Privacy.Clipping;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
-using FedActors.Learning;
 using FedActors.Learning.Export;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;

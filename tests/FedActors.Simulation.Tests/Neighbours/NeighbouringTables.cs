@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Settings;
 using FedActors.Data;
 using FedActors.Data.Queries;

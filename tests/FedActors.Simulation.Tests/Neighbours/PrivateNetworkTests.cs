@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Neighbours;

@@ -1,6 +1,6 @@
+using FedActors.Core.Numerics;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
-using FedActors.Tables.Numerics;
 
 namespace FedActors.Simulation.Tests.Papers;
 

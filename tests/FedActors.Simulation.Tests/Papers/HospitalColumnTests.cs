@@ -1,5 +1,5 @@
 using FedActors.Core.Faults;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Quantization;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;

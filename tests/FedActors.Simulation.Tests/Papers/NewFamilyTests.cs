@@ -1,11 +1,11 @@
+using FedActors.Analyses;
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.Regression;
-using FedActors.Tables.Numerics;
 
 namespace FedActors.Simulation.Tests.Papers;
 

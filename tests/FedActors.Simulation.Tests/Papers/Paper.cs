@@ -1,5 +1,5 @@
+using FedActors.Analyses;
 using FedActors.Core.Results;
-using FedActors.Learning;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using FedActors.Tables.Questions;

@@ -1,8 +1,8 @@
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Learning;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

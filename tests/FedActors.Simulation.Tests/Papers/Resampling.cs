@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Papers;

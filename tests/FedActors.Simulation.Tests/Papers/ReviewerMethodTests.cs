@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Effects;
 

@@ -1,5 +1,5 @@
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Describe;

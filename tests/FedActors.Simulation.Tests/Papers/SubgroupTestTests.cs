@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.BySubgroup;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,7 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
+using FedActors.Analyses;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;

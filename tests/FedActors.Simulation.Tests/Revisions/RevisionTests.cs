@@ -1,4 +1,4 @@
-using FedActors.Learning;
+using FedActors.Analyses;
 using FedActors.Simulation.Tests.SmallGroups;
 
 namespace FedActors.Simulation.Tests.Revisions;

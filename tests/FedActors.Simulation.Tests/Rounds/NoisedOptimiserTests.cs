@@ -1,10 +1,11 @@
-using FedActors.Core.Privacy;
-using FedActors.Core.VectorCodes;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Quantization;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.TestKit.Tables;
 

@@ -1,12 +1,13 @@
 using System.Numerics.Tensors;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
-using FedActors.Learning.Optimisers;
+using FedActors.Learning.Optimizers;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;

@@ -3,6 +3,7 @@ using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 

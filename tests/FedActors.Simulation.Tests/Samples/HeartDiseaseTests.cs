@@ -1,7 +1,7 @@
 using FedActors.Learning.Algorithms;
-using FedActors.Learning.Optimisers;
+using FedActors.Learning.Optimizers;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
 using MathNet.Numerics.Random;

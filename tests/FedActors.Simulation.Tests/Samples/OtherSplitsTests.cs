@@ -1,6 +1,6 @@
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Numerics;
-using FedActors.Statistics.Evaluation;
+using FedActors.Protocol.Randomness;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,6 +1,7 @@
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
 using MathNet.Numerics.Statistics;
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Data.Queries;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;

@@ -1,5 +1,5 @@
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using FedActors.Learning;
+using FedActors.Analyses;
 using FedActors.Simulation.Tests.Neighbours;
 using FedActors.Statistics.Regression;
 using FedActors.Statistics.Survival;

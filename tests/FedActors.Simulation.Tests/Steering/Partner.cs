@@ -1,6 +1,6 @@
 using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Statistics.Fits;
 
 namespace FedActors.Simulation.Tests.Steering;

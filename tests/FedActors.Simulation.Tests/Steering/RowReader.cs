@@ -1,5 +1,5 @@
 using FedActors.Core.Steps;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Fits;
 
 namespace FedActors.Simulation.Tests.Steering;

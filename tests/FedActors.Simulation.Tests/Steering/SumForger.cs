@@ -1,8 +1,8 @@
+using FedActors.Core.Numerics;
+using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Statistics.Fits;
-using FedActors.Tables.Numerics;
 
 namespace FedActors.Simulation.Tests.Steering;
 

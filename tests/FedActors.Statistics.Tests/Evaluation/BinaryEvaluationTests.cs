@@ -1,5 +1,7 @@
 using CsCheck;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Classification;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Tests.Evaluation;

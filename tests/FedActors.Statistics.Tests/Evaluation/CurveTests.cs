@@ -1,5 +1,6 @@
 using CsCheck;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Classification;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Tests.Evaluation;

@@ -1,5 +1,6 @@
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Tests.Evaluation;

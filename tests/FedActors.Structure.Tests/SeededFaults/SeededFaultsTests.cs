@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.Loader;
 using FedActors.Simulation.Tests.LyingHub;
@@ -46,28 +45,21 @@ public class SeededFaultsTests
         "FedActors.Hospital.Tests", "FedActors.Hub.Tests", "FedActors.Simulation.Tests",
     ];
 
-    private static readonly List<Fault> Faults = Read();
+    private static readonly List<SeededFault> Faults = SeededFault.All;
 
     private readonly Dictionary<string, byte[]> _images = [];
 
     // All faults share one load context, so the runtime compiles its code once.
     private BrokenBuild Build => field ??= new BrokenBuild(_images);
 
-    private static string Page =>
-        Path.Combine(Checkout.Root, "tests", "FedActors.Structure.Tests", "SeededFaults", "SeededFaults.md");
-
     [OneTimeSetUp]
     public void CompileBrokenProjects()
     {
         var files = Faults.SelectMany(fault => fault.Edits).Select(edit => edit.File).Distinct().ToList();
         var sources = files.Select(file => Source.Of(file.Split('/')[0])).Distinct().ToList();
-        Assert.That(files, Is.SubsetOf(sources.SelectMany(ListPaths)));
 
         foreach (var source in sources)
             _images[source.AssemblyName] = Compile(source);
-
-        static IEnumerable<string> ListPaths(Source source) =>
-            source.Files.Select(file => $"{source.Project}/{file.FilePath}");
     }
 
     // This runs last. So it also shows that no fault has left something behind that turns later tests red.
@@ -86,8 +78,9 @@ public class SeededFaultsTests
     [Order(1)]
     [TestCaseSource(nameof(ListDirectFaults))]
     [TestCaseSource(nameof(ListSimulatedFaults), Category = "ManyRuns")]
-    public async Task A_broken_rule_turns_its_test_red(Fault fault)
+    public async Task A_broken_rule_turns_its_test_red(SeededFault fault)
     {
+        Assert.That(fault.ListStaleEdits(), Is.Empty);
         Environment.SetEnvironmentVariable("FEDACTORS_FUZZ_COMMAND", fault.Red == LyingHub ? fault.Seed : null);
         if (fault.Red == LyingHub)
             await TrueStory.PrepareAsync();
@@ -103,10 +96,10 @@ public class SeededFaultsTests
             Assert.That(message, Does.StartWith("Seed "), "The fuzz test has lost its coverage, but found nothing.");
     }
 
-    private static IEnumerable<Fault> ListDirectFaults() => Faults.Except(ListSimulatedFaults());
+    private static IEnumerable<SeededFault> ListDirectFaults() => Faults.Except(ListSimulatedFaults());
 
     // Without a seed, the simulator searches until it finds the fault.
-    private static IEnumerable<Fault> ListSimulatedFaults() =>
+    private static IEnumerable<SeededFault> ListSimulatedFaults() =>
         Faults.Where(fault => fault is { Red: Simulator, Seed: "" } or { Red: LyingHub or OldDisk or Revisions });
 
     private static byte[] Compile(Source source)
@@ -135,13 +128,12 @@ public class SeededFaultsTests
         var bodies = new SortedDictionary<int, string>();
         for (var i = 0; i < Faults.Count; i++)
         {
+            // A stale fault fails only its own test.
+            if (Faults[i].Edits.All(edit => edit.File != file) || Faults[i].ListStaleEdits().Any())
+                continue;
             var broken = text;
             foreach (var (_, old, changed) in Faults[i].Edits.Where(edit => edit.File == file))
-            {
-                Assert.That(text.Split(old), Has.Length.EqualTo(2),
-                    $"these lines occur exactly once in {file}:\n{old}");
                 broken = broken.Replace(old, changed);
-            }
             if (broken == text)
                 continue;
             var changes = Methods(broken).Select(Body).Index().Where(body => body.Item != Body(sound[body.Index]));
@@ -212,57 +204,6 @@ public class SeededFaultsTests
 
     private static string Messages(ITestResult result) =>
         string.Join('\n', result.Children.Select(Messages).Prepend(result.HasChildren ? "" : result.Message));
-
-    /// <summary>Reads the faults from SeededFaults.md, which also describes their format.</summary>
-    private static List<Fault> Read()
-    {
-        var faults = new List<Fault>();
-        var (file, old, changed) = ("", new List<string>(), new List<string>());
-        var edits = ImmutableArray.CreateBuilder<Edit>();
-        var name = "";
-        var seed = "";
-        foreach (var line in File.ReadLines(Page))
-        {
-            if (line.StartsWith("## ", StringComparison.Ordinal))
-                name = line[3..];
-            else if (name.Length == 0)
-                continue;
-            else if (line.StartsWith("file: ", StringComparison.Ordinal))
-            {
-                Flush();
-                file = line[6..];
-            }
-            else if (line.StartsWith("- ", StringComparison.Ordinal))
-                old.Add(line[2..]);
-            else if (line.StartsWith("+ ", StringComparison.Ordinal))
-                changed.Add(line[2..]);
-            else if (line.StartsWith("seed: ", StringComparison.Ordinal))
-                seed = line[6..];
-            else if (line.StartsWith("red: ", StringComparison.Ordinal))
-            {
-                Flush();
-                faults.Add(new Fault(name, edits.ToImmutable(), line[5..], seed));
-                seed = "";
-                edits.Clear();
-            }
-        }
-        return faults;
-
-        void Flush()
-        {
-            if (old.Count > 0)
-                edits.Add(new Edit(file, string.Join('\n', old) + "\n", string.Join('\n', changed) + "\n"));
-            old.Clear();
-            changed.Clear();
-        }
-    }
-
-    public sealed record Edit(string File, string Old, string New);
-
-    public sealed record Fault(string Name, ImmutableArray<Edit> Edits, string Red, string Seed)
-    {
-        public override string ToString() => Name;
-    }
 
     // Loads the broken projects, and all of ours that may use them. Libraries such as NUnit are shared with this
     // process.

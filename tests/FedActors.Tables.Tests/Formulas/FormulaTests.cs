@@ -1,9 +1,9 @@
 using CsCheck;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Tests.Formulas;

@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Randomness;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

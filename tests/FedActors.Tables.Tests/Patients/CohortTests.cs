@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Core.Privacy;
+using FedActors.Core.Privacy.Sampling;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;

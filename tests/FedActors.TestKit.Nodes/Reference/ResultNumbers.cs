@@ -2,6 +2,7 @@ using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Reports;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.TestKit;
 

@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
+using FedActors.Learning.Validation;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Regression;
+using FedActors.Statistics.Survival;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Analyses;
+
+/// <summary>The analyses that a program knows, by the names that jobs use. Immutable.</summary>
+public sealed class AnalysisCatalog
+{
+    private AnalysisCatalog(params ImmutableArray<AnalysisKind> kinds) => Kinds = kinds;
+
+    /// <summary>The analyses of FedActors. A new analysis needs one line here.</summary>
+    public static AnalysisCatalog BuiltIn { get; } = new(
+        new TrainKind(),
+        new DescribeKind(),
+        new RegressionKind(),
+        new SurvivalKind(),
+        new ValidateKind());
+
+    public ImmutableArray<AnalysisKind> Kinds { get; }
+
+    /// <summary>Null if no analysis has this name.</summary>
+    public AnalysisKind? Find(string name) => Kinds.FirstOrDefault(kind => kind.Name == name);
+
+    /// <summary>The inputs and the target that a job lists, before it has a dictionary. Null if its analysis finds its
+    /// columns elsewhere.</summary>
+    /// <exception cref="FaultException">The job's settings do not fit together.</exception>
+    public ListedColumns? FindListed(JobContext job) =>
+        (Find(job.Settings.Analysis)?.ReadOwnSettings(job) as IListsColumns)?.ListColumns();
+
+    /// <summary>The catalogue with one more analysis.</summary>
+    /// <exception cref="ArgumentException">Another analysis has its name.</exception>
+    public AnalysisCatalog With(AnalysisKind kind) => Find(kind.Name) is null
+        ? new AnalysisCatalog(Kinds.Add(kind))
+        : throw new ArgumentException($"The catalogue already has an analysis '{kind.Name}'.", nameof(kind));
+
+    /// <summary>The catalogue without the analysis of this name.</summary>
+    public AnalysisCatalog Without(string name) => new(Kinds.RemoveAll(kind => kind.Name == name));
+
+    /// <inheritdoc cref="AnalysisFactory"/>
+    public IAnalysis Create(JobContext job)
+    {
+        var name = job.Settings.Analysis;
+        if (Find(name) is { } kind)
+            return AddNames(kind, job);
+        // An officer reads this fault. A stranger must not write sentences into it.
+        var quoted = HospitalId.IsPlain(name) ? $"'{name}'" : "The job's analysis";
+        throw SettingFault.Refuse(JobFaults.UnknownAnalysis, "analysis", $"{quoted} is not a known analysis.",
+            $"Write one of: {string.Join(", ", Kinds.Select(known => known.Name))}.");
+    }
+
+    // Each result says what its columns and variables mean.
+    private static AnalysisSequence AddNames(AnalysisKind kind, JobContext job)
+    {
+        // A fault of a variable comes before the faults of its uses.
+        var labels = new Labels(job.Columns);
+        var analysis = kind.Create(job);
+        var names = analysis.Limits.Columns.AddRange(job.Settings.Variables.Select(variable => variable.Name));
+        var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
+        var limits = new AnalysisLimits(0)
+        {
+            Revision = kind.Revision,
+            Sums = job.HasNoise ? ["counts of selected patients without usable values, with noise"] : [],
+        };
+        return new AnalysisSequence(analysis, new PublicationStage(limits, (_, result) =>
+        {
+            result = JobVariables.Publish(job, NameSelectedHospitals(job, result));
+            result = SelectedPatients.WarnOfTrainedPatients(job, result);
+            return labels.AddColumns(result, names).AddLabel(ResultRoles.Population, population);
+        }));
+    }
+
+    private static JobResult NameSelectedHospitals(JobContext job, JobResult result)
+    {
+        if (RowFilter.Parse(job).SelectHospitals(result.Hospitals) is not { } selected)
+            return result;
+        // With differential privacy, no count says which hospitals have patients. But a filter may name those that have
+        // none.
+        if (result.Patients is { Hospitals: null } patients)
+            result = result with { Patients = patients with { Hospitals = selected.Length } };
+        // A model that continues another one also holds that job's patients.
+        var continues = result.WeightsSha256 is not null && job.Terms.EarlierJob is not null;
+        return continues ? result : result.WithSelectedHospitals(selected);
+    }
+}

@@ -1,0 +1,77 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.DataOfficers;
+using FedActors.Cli.Commands.Membership;
+using FedActors.Cli.Commands.Notebooks;
+using FedActors.Cli.Commands.Operators;
+using FedActors.Cli.Commands.Researchers;
+using FedActors.Cli.Commands.Simulations;
+using FedActors.Client.JobFiles;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Rehearsals;
+using FedActors.Simulation.Runs;
+
+namespace FedActors.Cli.Commands;
+
+/// <summary>Simulates a job. Tests replace <c>SimulationRun.RunAsync</c>.</summary>
+internal delegate Task<RunOutcome> Simulate(
+    JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellationToken);
+
+/// <summary>The commands of <c>fedactors</c>.</summary>
+internal sealed class AllCommands
+{
+    private static readonly Dictionary<string, string> RemovedCommands = new(StringComparer.Ordinal)
+    {
+        ["bench"] = "In a checkout, run: dotnet run -c Release --project tests/FedActors.Benchmarks -- NAME [options]",
+        ["stats"] = "Write analysis = describe in the job. Run it with 'fedactors simulate' or 'fedactors job run'.",
+    };
+
+    private readonly CommandShell _shell;
+
+    /// <param name="startNode">Null: each node of a rehearsal is a process.</param>
+    public AllCommands(Terminal terminal, Simulate simulate, NodeStarter? startNode = null)
+    {
+        var json = CommandShell.Json();
+        var root = new RootCommand(
+            "Answers medical questions across hospitals. Each keeps its records, and sends only masked sums.")
+        {
+            json,
+            SimulateCommand.Create(terminal, simulate, json),
+            RehearseCommand.Create(terminal, startNode ?? NodeProcess.Start, json),
+            DemoCommand.Create(terminal, json),
+            ConsoleCommand.Create(terminal, json),
+            DataCommands.Data(terminal, json),
+            DataCommands.Predict(terminal, json),
+            AdaptCommand.Create(terminal, json),
+            new NotebookCommands(terminal, simulate).Create(),
+            PrivacyCommands.Create(terminal, json),
+            OfficeCommands.Create(terminal, json),
+            JoinCommand.Create(terminal, json),
+            KeyCommands.Create(terminal, json),
+            MembersCommands.Create(terminal, json),
+            PolicyCommands.Create(terminal, json),
+            ReleaseCommands.Create(terminal, json),
+            new IncidentCommands(terminal, json).Create(),
+            new FindingCommands(terminal, json).Create(),
+            ResultCommands.Create(terminal, json),
+            ConfigCommands.Config(terminal, json),
+            ConfigCommands.Doctor(terminal, json),
+            BackupCommands.CreateBackup(terminal, json),
+            BackupCommands.CreateRestore(terminal, json),
+        };
+        foreach (var group in OperatorCommands.Create(terminal, json))
+            root.Add(group);
+        _shell = new CommandShell(terminal, root, "fedactors", "Committed rounds are kept.")
+        {
+            Overview = CommandOverview.Write(root.Description!),
+            RemovedCommands = RemovedCommands,
+        };
+        Root = root;
+    }
+
+    /// <summary>The tree of commands. A test generates <c>docs/commands.md</c> from it.</summary>
+    public RootCommand Root { get; }
+
+    /// <inheritdoc cref="CommandShell.RunAsync"/>
+    public Task<int> RunAsync(IReadOnlyList<string> args, CancellationToken cancellationToken = default) =>
+        _shell.RunAsync(args, cancellationToken);
+}

@@ -1,0 +1,235 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using FedActors.Cli.Commands.Operators;
+using FedActors.Cli.Commands.Options;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Privacy.Ledgers;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Commands;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.DataOfficers;
+
+/// <summary>
+/// <c>fedactors privacy create|holdout-key|status|reconcile</c>: manages a hospital's privacy ledger.
+/// </summary>
+internal static class LedgerCommands
+{
+    private static Option<string> Ledger =>
+        new("--ledger") { Description = "The privacy ledger file.", Required = true, HelpName = "FILE" };
+
+    private static Option<string> Policy =>
+        new("--policy") { Description = "The hospital's policy file.", HelpName = "FILE" };
+
+    public static Command Create(Terminal terminal, Option<bool> json)
+    {
+        var ledger = Ledger;
+        var policy = Policy;
+        policy.Required = true;
+        var command = new CommandWithExample(
+            "create",
+            "Creates a privacy ledger and a holdout key for patients that no job has used yet. Back up both files. An "
+                + "existing ledger is never overwritten.",
+            "fedactors privacy create --ledger stroke-unit.ledger --policy policy.conf") { ledger, policy };
+        command.SetAction(parsed =>
+        {
+            var rules = PolicyFile.Read(parsed.GetValue(policy)!);
+            var created = new LedgerMaintenance(parsed.GetValue(ledger)!).Create(rules, terminal.Clock.GetUtcNow());
+            Show(terminal, parsed.GetValue(json), created, null);
+        });
+        return command;
+    }
+
+    public static Command HoldoutKey(Terminal terminal)
+    {
+        var file = Required("--file", "FILE",
+            "The file where the node looks for the key. The node's error message names the file.");
+        var command = new CommandWithExample(
+            "holdout-key",
+            "Creates a holdout key. The key decides which patients are held out of training. Restore a lost key from "
+                + "the ledger's backup if you can: a new key holds out other patients.",
+            "fedactors privacy holdout-key --file stroke-unit.ledger.holdout-key") { file };
+        command.SetAction(parsed =>
+        {
+            var path = parsed.GetValue(file)!;
+            LedgerMaintenance.CreateHoldoutKey(path);
+            terminal.OutputText.WriteLine($"The holdout key is in {path}. Back up this file together with the ledger.");
+        });
+        return command;
+    }
+
+    public static Command Status(Terminal terminal, Option<bool> json)
+    {
+        var ledger = Ledger;
+        var policy = Policy;
+        ledger.Required = false;
+        var command = new CommandWithExample(
+            "status",
+            "Shows the privacy budget that each job has spent and what is left. The hospital's node may be running. "
+                + "Without --ledger, shows the privacy guarantee of each job at a hub.",
+            "fedactors privacy status --ledger stroke-unit.ledger") { ledger, policy };
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            if (parsed.GetValue(ledger) is not { } path)
+            {
+                using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+                return await OperatorCommands.RunAsync(
+                    new OperatorRequest.ShowPrivacy(), endpoint, terminal, parsed.GetValue(json), cancellationToken);
+            }
+            var rules = parsed.GetValue(policy) is { } file ? PolicyFile.Read(file) : null;
+            var (read, refusal) = new LedgerMaintenance(path).Read(rules);
+            Show(terminal, parsed.GetValue(json), read, rules?.Lifetime, refusal);
+            var fault = refusal?.ToFault(path);
+            if (fault is not null && !parsed.GetValue(json))
+                throw new FaultException(fault);
+            return (int)(fault?.ExitCode ?? ExitCode.Done);
+        });
+        return command;
+    }
+
+    public static Command Reconcile(Terminal terminal, Option<bool> json)
+    {
+        var ledger = Ledger;
+        var who = Required("--operator", "NAME", "The name of the person who is responsible.");
+        var why = Required("--reason", "TEXT", "Why the ledger needs this correction.");
+        var witness = Optional<string?>("--witness", "HEAD",
+            "The newest ledger head that the hub or another hospital knows: number, hash, epsilon and delta, "
+                + "joined by ':'. Default: the head that the ledger recorded.");
+        var shared = Optional<long?>("--shared-up-to", "N",
+            "The last record that this ledger shares with the missing one, such as the last record of the backup. "
+                + "Default: no record is shared, and the whole amount of the head is charged.");
+        var epsilon = Optional<double>("--epsilon", "E",
+            "An extra charge for spending that no witness knows.");
+        var delta = Optional<double>("--delta", "D", "An extra charge of delta.");
+        var command = new CommandWithExample(
+            "reconcile",
+            "Corrects a ledger that was restored, forked, damaged or charged too little. Charges the budget that may "
+                + "be missing. The hospital then takes part in jobs again, if its privacy budget is not used up.",
+            "fedactors privacy reconcile --ledger stroke-unit.ledger --operator 'Dr. Ode' "
+                + "--reason 'restored after a fire' --shared-up-to 60")
+        {
+            ledger, who, why, witness, shared, epsilon, delta,
+        };
+        command.SetAction(parsed =>
+        {
+            var path = parsed.GetValue(ledger)!;
+            var known = parsed.GetValue(witness) is { } text ? HeadOf(text) : (LedgerHead?)null;
+            var charge = new PrivacyBudget(parsed.GetValue(epsilon), parsed.GetValue(delta));
+            if (!(charge.Epsilon is >= 0 and <= PrivacyRange.MaxEpsilon && charge.Delta is >= 0 and < 1))
+                throw new FaultException(new Fault(InputFaults.Usage, "The extra charge is out of range. Epsilon and "
+                    + "delta must be at least 0, and delta must be below 1.",
+                    "command line", "Correct --epsilon and --delta."));
+            foreach (var option in new[] { who, why })
+                if (string.IsNullOrWhiteSpace(parsed.GetValue(option)) || parsed.GetValue(option)!.Length > 1000)
+                    throw new FaultException(new Fault(InputFaults.Usage, $"{option.Name} is empty or too long.",
+                        "command line", "Use 1 to 1,000 characters."));
+            var correction = new LedgerCorrection(
+                parsed.GetValue(who)!, parsed.GetValue(why)!, known, parsed.GetValue(shared), charge);
+            var repaired = new LedgerMaintenance(path).Reconcile(correction, terminal.Clock.GetUtcNow());
+            Show(terminal, parsed.GetValue(json), repaired, null);
+        });
+        return command;
+    }
+
+    private static LedgerHead HeadOf(string text)
+    {
+        var parts = text.Split(':');
+        if (parts.Length == 4
+            && long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var sequence)
+            && Digest.TryParse(parts[1], out var hash)
+            && double.TryParse(parts[2], NumberStyles.Float, CultureInfo.InvariantCulture, out var epsilon)
+            && epsilon >= 0 && double.IsFinite(epsilon)
+            && double.TryParse(parts[3], NumberStyles.Float, CultureInfo.InvariantCulture, out var delta)
+            && delta is >= 0 and < 1)
+            return new LedgerHead(sequence, hash, new PrivacyBudget(epsilon, delta));
+        throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a ledger head.",
+            "--witness", "Write number:hash:epsilon:delta, as 'fedactors privacy status' prints it."));
+    }
+
+    private static void Show(
+        Terminal terminal, bool isJson, PrivacyLedger ledger, PrivacyBudget? policy, PrivacyRefusal? refusal = null)
+    {
+        var cap = policy ?? ledger.Limit;
+        terminal.Answer(isJson, Document(ledger, cap, refusal),
+            () => Print(terminal.OutputText, ledger, cap, policy is null));
+    }
+
+    private static JsonObject Document(PrivacyLedger ledger, PrivacyBudget cap, PrivacyRefusal? refusal) => new()
+    {
+        ["scope"] = ledger.Scope,
+        ["spent"] = Pair(ledger.SpentUnder(cap)),
+        ["cap"] = Pair(cap),
+        ["left"] = Pair(Left(ledger, cap)),
+        ["roundsLeft"] = ledger.Grants.Any() ? ledger.Grants.Sum(grant => grant.Left) : null,
+        ["headHash"] = ledger.Head.Hash.ToString(),
+        ["headSequence"] = ledger.Head.Sequence,
+        ["head"] = $"{ledger.Head}",
+        ["composition"] = ledger.Rule.RenyiOrder is { } order ? $"renyi order {order}" : "basic",
+        ["jobs"] = new JsonArray([.. ledger.Grants.Select(grant => new JsonObject
+        {
+            ["job"] = grant.Job,
+            ["planHash"] = grant.PlanHash.ToString(),
+            ["granted"] = grant.At.ToString("O", CultureInfo.InvariantCulture),
+            ["epsilon"] = grant.Counts ? grant.Terms.Cost.Epsilon : 0,
+            ["delta"] = grant.Counts ? grant.Terms.Cost.Delta : 0,
+            ["declaredOnly"] = grant.Terms.Release is DpEvent.DeclaredGaussian,
+            ["charged"] = grant.Charged,
+            ["roundsLeft"] = grant.Left,
+            ["lastRound"] = grant.Round,
+        })]),
+        ["reconciled"] = new JsonArray([.. ledger.Reconciliations.Select(Pair)]),
+        ["refusal"] = refusal?.ToString(),
+    };
+
+    private static JsonObject Pair(PrivacyBudget budget) =>
+        new() { ["epsilon"] = budget.Epsilon, ["delta"] = budget.Delta };
+
+    // Under Renyi composition all jobs share one delta, so no job uses it up.
+    private static PrivacyBudget Left(PrivacyLedger ledger, PrivacyBudget cap)
+    {
+        var spent = ledger.SpentUnder(cap);
+        var delta = ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - spent.Delta) : cap.Delta;
+        return new PrivacyBudget(Math.Max(0, cap.Epsilon - spent.Epsilon), delta);
+    }
+
+    private static void Print(TextWriter output, PrivacyLedger ledger, PrivacyBudget cap, bool isOfLedger)
+    {
+        void Line(string name, string value) => output.WriteLine($"{name,-14}{value}");
+        Line("scope", ledger.Scope);
+        var spent = ledger.SpentUnder(cap);
+        Line("spent", $"{spent}");
+        var capOf = "set by the policy";
+        if (isOfLedger)
+            capOf = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
+        Line("cap", $"{cap}, {capOf}");
+        Line("left", $"{Left(ledger, cap)}");
+        if (spent.Epsilon > cap.Epsilon || spent.Delta > cap.Delta)
+            Line("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
+                + "delta-lifetime above the spent amount.");
+        Line("rounds left", ledger.Grants.Any()
+            ? ledger.Grants.Sum(grant => grant.Left).ToString(CultureInfo.InvariantCulture)
+            : "no job has used this ledger yet");
+        Line("head", $"{ledger.Head}");
+        foreach (var grant in ledger.Grants)
+        {
+            var cost = grant switch
+            {
+                { Counts: false } => "given back",
+                { Terms.Release: DpEvent.DeclaredGaussian } =>
+                    $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})",
+                _ => $"{grant.Terms.Cost}",
+            };
+            var closed = grant.IsClosed ? ", closed" : "";
+            Line("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} parts charged{closed}, "
+                + $"granted {grant.At:yyyy-MM-dd}");
+        }
+        foreach (var loss in ledger.Reconciliations)
+            Line("reconciled", loss == default ? "without a charge" : $"{loss}");
+    }
+}

@@ -1,0 +1,328 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using FedActors.Cli.Output;
+using FedActors.Core.Results;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
+using FedActors.Reports.Studies;
+using FedActors.Runtime.Commands;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.DataOfficers;
+
+/// <summary>
+/// The commands of a hospital's data officer. They need only the node's files. The node may be running.
+/// </summary>
+internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
+{
+    private readonly Argument<string> _study = new("NAME") { Description = "The study's name." };
+    private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
+
+    private readonly Option<string> _officer = CreateOfficerOption();
+
+    private readonly Option<bool> _accept = Switch("--accept-difference",
+        "Take the snapshot even if it differs from an earlier one by only a few patients.");
+
+    public static Option<string> CreateOfficerOption() =>
+        WithDefault("--officer", "NAME", "Your name, for the record. Default: your user name.", Environment.UserName);
+
+    public Command CreateApprove()
+    {
+        var job = Optional<string?>("--job", "NAME", "Approve only this job, which waits for you.");
+        var version = Optional<int?>("--study-version", "N",
+            "The version that you have read. No other one is approved. Required from a study's second version on.");
+        var keys = Optional<string?>(
+            "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' gives the code.");
+        var command = new CommandWithExample("approve",
+            "At a hospital: approves a study or its amendment, and takes the snapshot of the patients. After a "
+                + "renewal, it allows exploring again. Read 'study show' first.",
+            "fedactors study approve heparin --config node.conf")
+        {
+            _study, _config, _officer, job, version, keys, _accept,
+        };
+        command.SetAction(parsed =>
+        {
+            if (parsed.GetValue(job) is { } name)
+            {
+                DecideJob(parsed, name, isApproved: true, reason: "");
+                return;
+            }
+            var officer = new DataOfficer(
+                HospitalNode.Read(parsed.GetValue(_config)!), RequireText(parsed, _officer), terminal.Clock)
+            {
+                Log = Note,
+                SeenKeys = parsed.GetValue(keys),
+                SeenVersion = parsed.GetValue(version),
+            };
+            Report(parsed, officer.Decisions.Approve(parsed.GetValue(_study)!, parsed.GetValue(_accept)));
+        });
+        return command;
+    }
+
+    public Command CreateRelease()
+    {
+        var job = Required("--job", "NAME", "The job whose result you have read with 'study show --job'.");
+        var command = new CommandWithExample("release",
+            "At a hospital with release = reviewed: lets a result go to the researchers. To keep it, refuse its job.",
+            "fedactors study release heparin --config node.conf --job table-1") { _study, _config, _officer, job };
+        command.SetAction(parsed =>
+        {
+            var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
+            Open(parsed).Decisions.Release(study, name);
+            terminal.Answer(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
+                $"This hospital signs the result of job {name}. It leaves when all reviewing hospitals have done so.");
+        });
+        return command;
+    }
+
+    public Command CreateRenew()
+    {
+        var command = new CommandWithExample("renew",
+            "At a hospital: gives an approved study today's patients, for example after an opt-out. Jobs that have "
+                + "begun with other patients end, and exploring stops until you approve again. Each planned job may "
+                + "run once more.",
+            "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
+        command.SetAction(parsed =>
+        {
+            var review = Open(parsed).Decisions.Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept));
+            AwaitWitness(parsed);
+            Report(parsed, review);
+        });
+        return command;
+    }
+
+    public Command CreateClose()
+    {
+        var today = Required("--today", "DATE", "Today's date by your own calendar, such as 2028-01-02.");
+        var command = new CommandWithExample("close",
+            "At a hospital: confirms the date, and deletes the snapshot of an ended study. The node does this by "
+                + "itself when the hub confirms the date.",
+            "fedactors study close heparin --config node.conf --today 2028-01-02") { _study, _config, _officer, today };
+        command.SetAction(parsed =>
+        {
+            var study = parsed.GetValue(_study)!;
+            Open(parsed).Retention.Close(study, SnapshotRetention.ReadDate(parsed.GetValue(today)!));
+            terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
+                $"Study {study} has ended, and has no snapshot here.");
+        });
+        return command;
+    }
+
+    public Command CreateRefuse() =>
+        CreateRefusal("refuse", "At a hospital: refuses a study, its amendment, or one of its jobs.");
+
+    public Command CreateWithdraw() => CreateRefusal("withdraw",
+        "At a hospital: leaves an approved study. It counts before the next release. The snapshot is deleted.");
+
+    public Command CreateNewPopulation()
+    {
+        var reason = Required("--reason", "TEXT", "Why these are other patients than those of the former ledger.");
+        var command = new CommandWithExample("new-population",
+            "Records that the node's new ledger and holdout key belong to other patients. Until then, no job with "
+                + "noise runs. For the same patients, "
+                + "restore the former ledger instead: a new one would renew their budget.",
+            "fedactors privacy new-population --config node.conf --reason 'The stroke unit has closed.'")
+        {
+            _config, _officer, reason,
+        };
+        command.SetAction(parsed =>
+        {
+            var population = Open(parsed).RecordScope(RequireText(parsed, reason));
+            terminal.Answer(parsed.GetValue(json), new { population.Scope },
+                $"It is recorded that '{population.Scope}' is a new population.");
+        });
+        return command;
+    }
+
+    /// <summary><c>study list --config</c>.</summary>
+    public void List(string config, bool isJson)
+    {
+        var studies = Open(config, officer: "").ListStudies();
+        var documents = studies.Select(review => new
+        {
+            Study = review.Plan.Name,
+            review.Asked.Plan.Version,
+            Verdict = review.Word,
+            Access = EnumText.Of(review.Level),
+            review.Asked.Author,
+            review.Plan.Dataset,
+            Snapshot = review.SnapshotState,
+            review.Plan.Ends,
+            WaitingJobs = ListWaiting(review),
+            WaitingResults = review.Held.Select(job => job.Signed.Job.Terms.Name).ToList(),
+        }).ToList();
+        var rows = documents.Select(one => (string[])
+            [one.Study, one.Verdict, one.Access, one.Author, PageSection.Clean(one.Dataset), one.Snapshot,
+                $"{one.Ends:yyyy-MM-dd}",
+                string.Join(", ", one.WaitingJobs.Concat(one.WaitingResults.Select(NameResult)))]);
+        terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
+            ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
+            : TerminalTable.Of(
+                ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
+        terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
+        if (Open(config, officer: "").FindOldCopy() is { } oldCopy)
+            terminal.Warn([oldCopy]);
+
+        static string NameResult(string job) => $"the result of {job}";
+    }
+
+    /// <summary><c>study show --config</c>.</summary>
+    /// <param name="job">Shows this job and its result instead of the page.</param>
+    public void Show(string config, string study, string? job, bool isJson)
+    {
+        if (job is null)
+        {
+            var page = ApprovalPage.Write(Open(config, officer: "").Review(study));
+            terminal.Answer(isJson, page, $"{page}");
+            return;
+        }
+        var review = Open(config, officer: "").Review(study);
+        var text = review.FindText(job);
+        var kept = new ResultStore(review.Node.Data);
+        var result = kept.Find($"{study}.{job}");
+        var failure = kept.FindFailure($"{study}.{job}");
+        var isHeld = review.Held.Any(held => held.Name == $"{study}.{job}");
+        var document = new
+        {
+            Study = study,
+            Job = job,
+            Text = text,
+            Result = result is null ? null : JsonNode.Parse(result.ToBytes()),
+            Failure = failure,
+            WaitsForRelease = isHeld,
+        };
+        terminal.Answer(isJson, document, () =>
+        {
+            terminal.OutputText.WriteLine(string.Join("\n\n", ApprovalPage.Describe(review, review.Read(job))));
+            if (review.StudyLog.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
+                terminal.OutputText.WriteLine(
+                    "\nThis job is outdated. It has read patients that you have since replaced.");
+            if (failure is not null)
+                terminal.OutputText.WriteLine($"\nA sum has ended the job. {PageSection.Clean(failure)}");
+            if (result is not null)
+                PrintResult(result, kept.Locate($"{study}.{job}"));
+            if (review.StudyLog.FindJob($"{study}.{job}") is { } asked && review.ExplainWait(asked) is { } why)
+                terminal.OutputText.WriteLine($"\nJob {job} of {asked.Signed.Author} waits for you. {why}\n"
+                    + $"To approve it: fedactors study approve {study} --config {config} --job {job}");
+            if (isHeld)
+                terminal.OutputText.WriteLine(
+                    $"\nThis waits for you. To let it go: fedactors study release {study} --config {config} --job "
+                        + $"{job}");
+        });
+    }
+
+    private void PrintResult(JobResult result, string file)
+    {
+        terminal.OutputText.WriteLine("\nIts result");
+        ResultTablePrinter.Print(terminal.Output, result);
+        foreach (var warning in result.Warnings)
+            terminal.OutputText.WriteLine(PageSection.Clean($"{warning}"));
+        terminal.OutputText.WriteLine($"The researchers get all of {file}. The console shows it as a report.");
+    }
+
+    private CommandWithExample CreateRefusal(string verb, string description)
+    {
+        var job = Optional<string?>("--job", "NAME", "Only this job. The study stays approved.");
+        var reason = WithDefault("--reason", "TEXT", "The reason. The researchers read it.", "No reason is given.");
+        var command = new CommandWithExample(verb, description,
+            $"fedactors study {verb} heparin --config node.conf --reason 'The ethics vote has expired.'")
+        {
+            _study, _config, _officer, job, reason,
+        };
+        command.SetAction(parsed =>
+        {
+            var study = parsed.GetValue(_study)!;
+            if (parsed.GetValue(job) is { } name)
+            {
+                DecideJob(parsed, name, isApproved: false, RequireText(parsed, reason));
+                return;
+            }
+            if (verb == "refuse" && Open(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
+            {
+                AwaitWitness(parsed);
+                terminal.Answer(parsed.GetValue(json),
+                    new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
+                    $"The amendment is refused. The earlier version stays approved. To leave study {study}, withdraw.");
+                return;
+            }
+            var verdict = Open(parsed).Decisions.Refuse(study, RequireText(parsed, reason));
+            AwaitWitness(parsed);
+            terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
+                verdict == Verdict.Withdrawn
+                    ? $"This hospital has left study {study}. Nothing more leaves for it, and its snapshot is deleted."
+                    : $"Study {study} is refused.");
+        });
+        return command;
+    }
+
+    private void DecideJob(ParseResult parsed, string job, bool isApproved, string reason)
+    {
+        var study = parsed.GetValue(_study)!;
+        Open(parsed).Decisions.DecideJob(study, job, isApproved, reason);
+        if (isApproved)
+            Warn(Open(parsed).Review(study));
+        else
+            AwaitWitness(parsed);
+        var verdict = EnumText.Of(isApproved ? Verdict.Approved : Verdict.Refused);
+        terminal.Answer(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict },
+            $"Job {job} of study {study} is {verdict}.");
+    }
+
+    private void AwaitWitness(ParseResult parsed)
+    {
+        if (Open(parsed).AwaitWitness() is { } risk)
+            Note(risk);
+    }
+
+    private void Report(ParseResult parsed, StudyReview review)
+    {
+        var approval = review.Study.Approval!;
+        var name = review.Plan.Name;
+        var warnings = Warn(review);
+        var waiting = ListWaiting(review);
+        terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
+        var text = $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. "
+            + $"Its access level is {EnumText.Of(review.Level)}. "
+            + $"Its {review.Study.Snapshot} has {approval.Patients:#,0} patients.";
+        if (review.Candidate is { } taken)
+            text += $" Opted out: {taken.OptedOut:#,0}.";
+        var document = new
+        {
+            Study = name,
+            Verdict = EnumText.Of(review.Verdict),
+            Snapshot = $"{approval.Snapshot}",
+            approval.Patients,
+            review.Plan.Version,
+            SnapshotNumber = approval.Number,
+            JobsLeft = review.Study.CountJobsLeft(),
+            WaitingJobs = waiting,
+            Warnings = warnings,
+        };
+        terminal.Answer(parsed.GetValue(json), document, text);
+    }
+
+    private List<string> Warn(StudyReview review)
+    {
+        var warnings = review.ListWarnings().Select(PageSection.Clean).ToList();
+        terminal.Warn(warnings);
+        return warnings;
+    }
+
+    private static List<string> ListWaiting(StudyReview review) =>
+        [.. review.Waiting.Select(job => job.Signed.Job.Terms.Name)];
+
+    private DataOfficer Open(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
+
+    private DataOfficer Open(string config, string officer) =>
+        new(HospitalNode.Read(config), officer, terminal.Clock) { Log = Note };
+
+    private void Note(string text) => terminal.Notes([text]);
+
+    public static string RequireText(ParseResult parsed, Option<string> option) =>
+        parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(
+            InputFaults.Usage, $"{option.Name} is empty or too long.", "command line", "Use 1 to 1,000 characters."));
+}

@@ -1,0 +1,234 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using CsvHelper;
+using FedActors.Cli.Commands.Options;
+using FedActors.Cli.Commands.Researchers;
+using FedActors.Cli.Faults;
+using FedActors.Core.Privacy.Accounting;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Tables.Faults;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.DataOfficers;
+
+/// <summary>
+/// <c>fedactors privacy</c>: computes epsilon from noise, and manages a hospital's privacy ledger.
+/// </summary>
+internal static class PrivacyCommands
+{
+    private const string AccountantKey = "accountant";
+
+    private static readonly Dictionary<string, RdpAccountant> Accountants = new()
+    {
+        ["rdp"] = RdpAccountant.Standard,
+        ["rdp-integer"] = RdpAccountant.Integer,
+    };
+
+    private static readonly Parameter[] Parameters =
+    [
+        new("sampling-rate", "Probability that a patient takes part in a step, above 0 and at most 1.",
+            PrivacyRange.SamplingRate),
+        new("noise-multiplier", "Standard deviation of the noise, divided by the clipping norm. Above 0.",
+            PrivacyRange.NoiseMultiplier),
+        new("steps", "Number of noisy sums, at least 1.", PrivacyRange.Steps),
+        new("delta", "Probability that the epsilon bound fails, above 0 and below 1.", PrivacyRange.Delta),
+    ];
+
+    private static readonly string[] ResultColumns = ["epsilon", AccountantKey, "order"];
+
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("privacy", "Computes and tracks how much training can reveal about one patient.")
+    {
+        CreateEpsilon(terminal, json),
+        PrivacyPlanCommand.Create(terminal, json),
+        LedgerCommands.Create(terminal, json),
+        LedgerCommands.HoldoutKey(terminal),
+        LedgerCommands.Status(terminal, json),
+        LedgerCommands.Reconcile(terminal, json),
+        new OfficerCommands(terminal, json).CreateNewPopulation(),
+    };
+
+    private sealed record Parameter(string Name, string Description, Func<double, IEnumerable<Fault>> Check)
+    {
+        public string Column => Name.Replace('-', '_');
+    }
+
+    /// <summary>The values of one row by parameter, and the accountant's name.</summary>
+    private sealed record Row(IReadOnlyDictionary<string, double> Values, string Accountant)
+    {
+        public double this[string name] => Values[name];
+
+        public long Steps => (long)Values["steps"];
+    }
+
+    /// <summary>The results as JSON.</summary>
+    private static JsonObject ComputeEpsilon(Row row)
+    {
+        var spent = Accountants[row.Accountant]
+            .Compose(new DpEvent.SampledGaussian(row["sampling-rate"], row["noise-multiplier"], row.Steps))
+            .Spent(row["delta"]);
+        return new()
+        {
+            ["epsilon"] = spent.Epsilon,
+            ["delta"] = row["delta"],
+            [AccountantKey] = row.Accountant,
+            ["order"] = spent.Order
+        };
+    }
+
+    private static CommandWithExample CreateEpsilon(Terminal terminal, Option<bool> json)
+    {
+        var options = Parameters.ToDictionary(
+            parameter => parameter.Name,
+            parameter => Optional<string?>($"--{parameter.Name}", "NUMBER", parameter.Description));
+        var accountant = Optional<string?>("--accountant", "NAME", "The method that computes epsilon. Default: rdp. "
+            + "rdp: uses Renyi orders from 1.1 to 1024. rdp-integer: uses only the whole Renyi orders, which are "
+            + "proven for discrete noise.");
+        var from = Optional<string?>("--from", "FILE.csv",
+            $"Read a CSV file with the columns {string.Join(", ", Parameters.Select(p => p.Column))}. Print each "
+                + "row with its results.");
+        var command = new CommandWithExample(
+            "epsilon", "Computes the epsilon of a number of steps at a given noise and sampling rate.",
+            "fedactors privacy epsilon --sampling-rate 0.01 --noise-multiplier 1.1 --steps 1000 --delta 1e-6");
+        foreach (var option in options.Values)
+            command.Add(option);
+        command.Add(accountant);
+        command.Add(from);
+        command.SetAction(parsed =>
+        {
+            var given = options.ToDictionary(pair => pair.Key, pair => parsed.GetValue(pair.Value));
+            given[AccountantKey] = parsed.GetValue(accountant);
+            if (parsed.GetValue(from) is { } file)
+            {
+                var table = Table.Read(file);
+                var (rows, faults) = table.Rows(given);
+                if (faults.Count > 0)
+                    throw new FaultException(faults);
+                var answers = rows.AsParallel().AsOrdered().Select(ComputeEpsilon).ToArray();
+                terminal.Answer(parsed.GetValue(json), new JsonArray([.. answers]),
+                    () => table.Write(terminal.OutputText, answers));
+                return;
+            }
+
+            var found = new List<Fault>();
+            var row = ReadRow(key => given[key], key => $"--{key}", found);
+            if (found.Count > 0)
+                throw new FaultException(found);
+            var result = ComputeEpsilon(row);
+            if (parsed.GetValue(json))
+                terminal.OutputText.WriteLine(result.ToJsonString(ResultJson.Indented));
+            else
+                foreach (var (key, value) in result)
+                    terminal.OutputText.WriteLine($"{key,-16} {Format(value!, number => NumberText.Of(number))}");
+        });
+        return command;
+    }
+
+    private static string Format(JsonNode value, Func<double, string> writeNumber) =>
+        value.GetValueKind() == JsonValueKind.Number ? writeNumber(value.GetValue<double>()) : $"{value}";
+
+    /// <summary>Reads one row's values and adds its faults to <paramref name="faults"/>.</summary>
+    private static Row ReadRow(Func<string, string?> value, Func<string, string> place, List<Fault> faults)
+    {
+        var values = new Dictionary<string, double>();
+        foreach (var parameter in Parameters)
+        {
+            var where = place(parameter.Name);
+            if (value(parameter.Name) is not { } text)
+                faults.Add(new Fault(InputFaults.Usage, $"The value of {parameter.Name} is missing.",
+                    where, $"Add the value. {parameter.Description}"));
+            else if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+                faults.Add(new Fault(AnalysisFaults.NotANumber, $"'{text}' is not a number.",
+                    where, $"Write a number. {parameter.Description}"));
+            else
+            {
+                values[parameter.Name] = number;
+                faults.AddRange(parameter.Check(number).Select(fault => fault with { Where = where }));
+            }
+        }
+        var accountant = value(AccountantKey) is { Length: > 0 } name ? name : "rdp";
+        if (!Accountants.ContainsKey(accountant))
+            faults.Add(new Fault(InputFaults.UnknownName, $"'{accountant}' is not an accountant of this command.",
+                place(AccountantKey), $"Choose {string.Join(" or ", Accountants.Keys)}."));
+        return new Row(values, accountant);
+    }
+
+    /// <summary>The content of a CSV file.</summary>
+    private sealed record Table(string File, string[] Header, RawRow[] Lines)
+    {
+        public static Table Read(string file)
+        {
+            try
+            {
+                var rows = CsvFile.Rows(file, ',').ToArray();
+                if (rows.Length > 0)
+                    return new Table(file, [.. rows[0].Fields], rows[1..]);
+                throw new FaultException(new Fault(CommandFaults.RowMalformed, "The file is empty.",
+                    file, "Write a header row, then one row for each calculation."));
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                throw new FaultException(new Fault(InputFaults.DataFileMissing,
+                    $"The file cannot be read: {failure.Message}", file, "Give the path of a CSV file."));
+            }
+        }
+
+        public (List<Row> Rows, List<Fault> Faults) Rows(Dictionary<string, string?> given)
+        {
+            var faults = new List<Fault>();
+            foreach (var twice in Header.GroupBy(name => name).Where(group => group.Count() > 1))
+                faults.Add(new Fault(InputFaults.DuplicateName, $"The column '{twice.Key}' appears twice.",
+                    $"{File}: line 1", "Keep one of them."));
+            var columns = given.Keys.ToDictionary(name => name, name => Array.IndexOf(Header, name.Replace('-', '_')));
+            foreach (var name in given.Keys)
+                if (columns[name] >= 0 && given[name] is not null)
+                    faults.Add(new Fault(InputFaults.NotAllowedTogether,
+                        $"The value is given twice: by --{name} and by a column of the file.",
+                        $"{File}: column '{name.Replace('-', '_')}'", "Remove one of them."));
+                else if (columns[name] < 0 && given[name] is null && name != AccountantKey)
+                    faults.Add(
+                        new Fault(AnalysisFaults.MissingColumn, $"There is no column '{name.Replace('-', '_')}'.",
+                        $"{File}: line 1", $"Add the column, or set --{name} for all rows."));
+            foreach (var name in Header.Intersect(ResultColumns).Where(name => name != AccountantKey))
+                faults.Add(new Fault(InputFaults.DuplicateName,
+                    $"The column '{name}' has the same name as a result column.", $"{File}: line 1",
+                    "Rename the column."));
+            if (faults.Count > 0)
+                return ([], faults);
+
+            var rows = new List<Row>();
+            foreach (var line in Lines)
+            {
+                var problem = line.Problem ?? (line.Fields.Length == Header.Length
+                    ? null
+                    : $"The row has {line.Fields.Length} columns, but the header has {Header.Length}.");
+                if (problem is null)
+                    rows.Add(ReadRow(
+                        name => columns[name] < 0 ? given[name] : line.Fields[columns[name]],
+                        name => $"{File}: line {line.Line}, column '{name.Replace('-', '_')}'", faults));
+                else
+                    faults.Add(new Fault(CommandFaults.RowMalformed, problem,
+                        $"{File}: line {line.Line}", "Write one value for every column in every row."));
+            }
+            return (rows, faults);
+        }
+
+        public void Write(TextWriter output, JsonObject[] answers)
+        {
+            using var csv = CsvWriter.Create(output, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
+            string[] added = [.. ResultColumns.Except(Header)];
+            csv.WriteHeader((string[])[.. Header, .. added]);
+            foreach (var (line, answer) in Lines.Zip(answers))
+            {
+                var results = added.Select(column => Format(answer[column]!, WriteAllDigits));
+                csv.WriteRecord((string[])[.. line.Fields, .. results]);
+            }
+        }
+
+        private static string WriteAllDigits(double number) => number.ToString("R", CultureInfo.InvariantCulture);
+    }
+}

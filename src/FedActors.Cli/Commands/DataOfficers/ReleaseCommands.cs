@@ -1,0 +1,84 @@
+using System.CommandLine;
+using FedActors.Client.Files;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.DataOfficers;
+
+/// <summary><c>fedactors releases list</c>: shows a data officer what has left the hospital.</summary>
+internal static class ReleaseCommands
+{
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("releases", "At a hospital: shows what has left it.") { List(terminal, json) };
+
+    private static CommandWithExample List(Terminal terminal, Option<bool> json)
+    {
+        var config = Required("--config", "NODE.conf", "The hospital's node file.");
+        var study = Optional<string?>("--study", "NAME", "Only the entries of this study.");
+        var job = Optional<string?>("--job", "NAME", "Only the entries of this job.");
+        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries into this new file, one in each row.");
+        var link = Optional<string?>("--link", "HASH",
+            "Checks that the record still has a link from an earlier list, or from a signed result.");
+        var command = new CommandWithExample(
+            "list",
+            "Checks the hospital's release record, and sums it up for each job. The node may be running. Exit code 6: "
+                + "the record was changed.",
+            "fedactors releases list --config node.conf --study heparin --csv releases.csv")
+        {
+            config, study, job, csv, link,
+        };
+        command.SetAction(parsed =>
+        {
+            var file = OpenRecord(parsed.GetValue(config)!, terminal.Clock);
+            var listing = new ReleaseListing(parsed.GetValue(study), parsed.GetValue(job))
+            {
+                KnownLink = ReadLink(parsed.GetValue(link)),
+                KeepsEntries = parsed.GetValue(json) || parsed.GetValue(csv) is not null,
+            };
+            listing.Read(file);
+            if (parsed.GetValue(csv) is { } path)
+                WriteCsv(path, listing, terminal);
+            terminal.Answer(parsed.GetValue(json), listing.ToDocument(), () => listing.Print(terminal.OutputText));
+        });
+        return command;
+    }
+
+    private static ReleaseFile OpenRecord(string config, TimeProvider clock)
+    {
+        var options = NodeFile.Read(config);
+        if (options.Hospital is null)
+            throw new FaultException(new Fault(InputFaults.Usage, "Only a hospital has a release record.", config,
+                "Give the node file of a hospital."));
+        return new ReleaseFile(options.Data, clock);
+    }
+
+    private static Digest? ReadLink(string? text)
+    {
+        if (text is null)
+            return null;
+        return Digest.TryParse(text, out var link)
+            ? link
+            : throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a link.", "--link",
+                "Write the 64 hex digits that 'releases list' printed."));
+    }
+
+    private static void WriteCsv(string path, ReleaseListing listing, Terminal terminal)
+    {
+        OutputFile.RequireNew(path);
+        try
+        {
+            using var file = new StreamWriter(path);
+            listing.WriteCsv(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
+                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give another file with --csv."));
+        }
+        terminal.Notes([$"The entries are in {path}."]);
+    }
+}

@@ -1,0 +1,155 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.Options;
+using FedActors.Cli.Output;
+using FedActors.Client.Connection;
+using FedActors.Client.Office;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Text;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Membership;
+
+/// <summary><c>fedactors join</c>: the only enrolment command of a hub, a hospital or a person.</summary>
+internal static class JoinCommand
+{
+    public static Command Create(Terminal terminal, Option<bool> json)
+    {
+        var file = new Argument<string>("FILE.invite") { Description = "The invitation from the federation's office." };
+        var site = WithDefault("--dir", "DIR", "The folder for a node's files.", ".");
+        var identity = Optional<string?>("--identity", "DIR",
+            $"The folder for the key. Default: DIR/identity, or a person's variable {HubEndpoint.IdentityVariable}.");
+        var proxy = Optional<string?>("--proxy", "URL",
+            "A hospital's proxy, such as http://proxy.example.org:3128. Default: the variable HTTPS_PROXY.");
+        var access = WithDefault("--maximum-access", "LEVEL",
+            "The highest access level in a hospital's new policy: private, planned or trusted.",
+            EnumText.Of(StudyAccess.DefaultMaximum));
+        access.AcceptOnlyFromAmong([.. Enum.GetValues<AccessLevel>().Select(level => EnumText.Of(level))]);
+        var wait = Switch("--wait",
+            "Waits for the admission. Otherwise the node, or a person's next command, completes it.");
+        var passphrase = Switch("--passphrase",
+            $"Asks for a passphrase that encrypts a person's keys. Scripts set {Passphrase.Variable} instead.");
+        var command = new CommandWithExample("join",
+            "Makes this member's key, and asks the office for admission. A hub or hospital also gets its node file, "
+                + "and a hospital its policy and ledger. The command can be repeated.",
+            "fedactors join berlin.invite --dir /var/lib/fedactors")
+        { file, site, identity, proxy, access, wait, passphrase };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var invitation = InvitationFile.Read(parsed.GetValue(file)!);
+            var options = terminal.ToProxy() with { Address = ParseProxy(parsed.GetValue(proxy)) };
+            var files = new SiteFiles(parsed.GetValue(site)!) { MaximumAccess = parsed.GetValue(access)! };
+            if (parsed.GetResult(access) is { Implicit: false })
+                RequireLevel(files, invitation);
+            var path = parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal);
+            var folder = new IdentityFolder(path) { Keys = Passphrase.CreateKeyFiles(terminal) };
+            // At a node, the variable is meant for backups.
+            var isPerson = !Enrolment.IsNode(invitation);
+            var wantsPassphrase = parsed.GetValue(passphrase) || isPerson && Passphrase.IsInEnvironment(terminal);
+            var enrolment = new Enrolment(invitation, folder, options, terminal.ToProgress())
+            {
+                ChoosePassphrase = wantsPassphrase ? () => Passphrase.Choose(terminal) : null,
+            };
+            enrolment.WriteFiles(files, () =>
+                PrivacyLedgerFile.CreateWithKey(
+                    files.Ledger, PolicyFile.Read(files.Policy), terminal.Clock.GetUtcNow()));
+            var code = enrolment.Code;
+            var progress = await enrolment.AskAsync(cancellationToken);
+            if (parsed.GetValue(wait) && progress != EnrolmentStage.Admitted)
+            {
+                await enrolment.WaitAsync(cancellationToken);
+                progress = EnrolmentStage.Admitted;
+            }
+
+            var document = new
+            {
+                invitation.Name,
+                Role = EnumNames.Of(invitation.Role),
+                Code = code,
+                Fingerprint = $"{enrolment.Fingerprint}",
+                State = EnumNames.Of(progress),
+                Identity = folder.Location,
+                Request = folder.RequestFile,
+                Config = Enrolment.IsNode(invitation) ? files.NodeFile : null,
+            };
+            terminal.Answer(parsed.GetValue(json), document, $"""
+                {DescribeProgress(progress, invitation, folder)}
+                Compare this code with the office by telephone: {code}
+                {DescribeNextSteps(invitation, folder, files)}
+                """);
+        });
+        return command;
+    }
+
+    // No file is overwritten. So the option must not be lost in silence.
+    private static void RequireLevel(SiteFiles files, InvitationFile invitation)
+    {
+        if (invitation.Role != Role.Hospital)
+            throw Refuse("Only a hospital has a policy.", "Leave out the option.");
+        if (!File.Exists(files.NodeFile) && !File.Exists(files.Policy))
+            return;
+        var limits = File.Exists(files.Policy) ? PolicyFile.Read(files.Policy).Updates : null;
+        if (limits is null || EnumText.Of(limits.MaximumAccess) != files.MaximumAccess)
+            throw Refuse("This hospital has its files already, and they are never overwritten.",
+                "Leave out the option, and set maximum-access in the hospital's policy.");
+
+        static FaultException Refuse(string what, string fix) =>
+            new(new Fault(InputFaults.Usage, what, "--maximum-access", fix));
+    }
+
+    private static string ChooseFolder(InvitationFile invitation, string site, Terminal terminal)
+    {
+        if (!Enrolment.IsNode(invitation) && terminal.Variable(HubEndpoint.IdentityVariable) is { Length: > 0 } named)
+            return named;
+        return Path.Combine(site, IdentityFolder.DefaultName);
+    }
+
+    private static Uri? ParseProxy(string? text)
+    {
+        if (text is null)
+            return null;
+        if (Uri.TryCreate(text, UriKind.Absolute, out var address) && address is { Scheme: "http", UserInfo: "" })
+            return address;
+        throw new FaultException(new Fault(RuntimeFaults.AddressMalformed, "This is not the address of a proxy.",
+            "--proxy", "Write an address such as http://proxy.example.org:3128. A login belongs in the node file."));
+    }
+
+    private static string DescribeProgress(EnrolmentStage progress, InvitationFile invitation, IdentityFolder folder)
+    {
+        var member = $"'{invitation.Name}' ({EnumNames.Of(invitation.Role)})";
+        if (progress == EnrolmentStage.Admitted)
+            return $"{member} is a member of {invitation.Federation}.";
+        if (progress == EnrolmentStage.Waiting)
+            return $"The hub has the request of {member}. The office must admit it.";
+        if (invitation.Role == Role.Hub)
+            return $"Carry {folder.RequestFile} to the office, which runs 'fedactors office admit' with it.";
+        return $"The hub does NOT have the request of {member} yet. The node, or your next command, sends it again. "
+            + $"Or carry {folder.RequestFile} to the office.";
+    }
+
+    private static string DescribeNextSteps(InvitationFile invitation, IdentityFolder folder, SiteFiles files)
+    {
+        var start = $"fedactors-node --config {files.NodeFile}";
+        return invitation.Role switch
+        {
+            Role.Hub => $"""
+                Then carry the members file back, and run:
+                  fedactors members import {MembersFile.DefaultName} --identity {folder.Location}
+                  {start}
+                """,
+            Role.Hospital => $"""
+                Next, describe your dataset in {files.NodeFile}, and start the node. It waits for the admission.
+                  {start}
+                The data officer must check the values marked CHECK in {files.Policy}.
+                Take backups regularly: fedactors backup --config {files.NodeFile}
+                """,
+            _ => $"Name your key in each command: --identity {folder.Location}, or {HubEndpoint.IdentityVariable}.",
+        };
+    }
+}

@@ -1,0 +1,49 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.Options;
+using FedActors.Client.Files;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Membership;
+
+/// <summary><c>fedactors key</c>: protects the key of a person or of the office.</summary>
+internal static class KeyCommands
+{
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("key", "Protects the key of a person or of the office.") { CreatePassphrase(terminal, json) };
+
+    private static CommandWithExample CreatePassphrase(Terminal terminal, Option<bool> json)
+    {
+        var identity = MembersCommands.CreateFolderOption();
+        var office = Optional<string?>("--office", "DIR", "The office's folder, instead of an identity folder.");
+        var remove = Switch("--remove", "Stores the key without a passphrase.");
+        var command = new CommandWithExample("passphrase",
+            "Adds, changes or removes the passphrase of a key. Earlier copies of the folder stay as they were. Scripts "
+                + $"set {Passphrase.NewVariable}, and {Passphrase.Variable} for the present passphrase.",
+            "fedactors key passphrase --identity ~/.fedactors")
+        { identity, office, remove };
+        command.SetAction(parsed =>
+        {
+            if (parsed.GetValue(office) is not null && parsed.GetValue(identity) is not null)
+                throw new FaultException(new Fault(InputFaults.Usage, "Two folders are named.", "--office",
+                    "Give either --identity or --office."));
+            var keys = Passphrase.CreateKeyFiles(terminal);
+            var isRemoved = parsed.GetValue(remove);
+            var path = parsed.GetValue(office) ?? MembersCommands.ChooseFolder(parsed.GetValue(identity), terminal);
+            OutputFile.Write(path, () =>
+            {
+                if (parsed.GetValue(office) is null)
+                    new IdentityFolder(path) { Keys = keys }.SetPassphrase(Choose);
+                else
+                    CertificateAuthority.SetPassphrase(path, keys, Choose);
+            });
+            terminal.Answer(parsed.GetValue(json), new { Folder = path, HasPassphrase = !isRemoved }, isRemoved
+                ? $"The key in {path} has no passphrase now."
+                : $"The key in {path} has its new passphrase. Nobody can recover it, so keep it in a safe place.");
+
+            string? Choose() => isRemoved ? null : Passphrase.ChooseAnother(terminal);
+        });
+        return command;
+    }
+}

@@ -1,0 +1,78 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.Operators;
+using FedActors.Cli.Commands.Options;
+using FedActors.Cli.Output;
+using FedActors.Client.Connection;
+using FedActors.Client.Office;
+using FedActors.Runtime.Commands;
+using FedActors.Runtime.Membership;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Membership;
+
+/// <summary><c>fedactors members</c>: carries files between the hub and the office.</summary>
+internal static class MembersCommands
+{
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("members", "Lists the members, and carries requests and members files between the hub and the office.")
+        {
+            OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.ListMembers()), terminal, json),
+            Pull(terminal, json),
+            OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.PushMembers("")), terminal, json),
+            Import(terminal, json),
+        };
+
+    /// <summary>The option <c>--identity</c> of a command that needs no hub.</summary>
+    public static Option<string?> CreateFolderOption() => Optional<string?>("--identity", "DIR",
+        $"The identity folder. Default: {HubEndpoint.IdentityVariable}, or '{IdentityFolder.DefaultName}'.");
+
+    /// <param name="option">The value of <see cref="CreateFolderOption"/>.</param>
+    public static string ChooseFolder(string? option, Terminal terminal)
+    {
+        var named = option ?? terminal.Variable(HubEndpoint.IdentityVariable);
+        return string.IsNullOrEmpty(named) ? IdentityFolder.DefaultName : named;
+    }
+
+    private static CommandWithExample Pull(Terminal terminal, Option<bool> json)
+    {
+        var file = new Argument<string>("FILE")
+        {
+            Description = "Receives the requests.",
+            DefaultValueFactory = _ => "requests.json",
+        };
+        var command = new CommandWithExample("pull",
+            "Writes the requests to join into a file for the office.", "fedactors members pull requests.json")
+        { file };
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var path = parsed.GetValue(file)!;
+            var names = await MembersFileTransfer.PullAsync(endpoint, path, cancellationToken);
+            var text = names.Count == 0
+                ? $"No request waits for the office. {path} has an empty list."
+                : $"{path} has the requests of {string.Join(", ", names)}. Carry it to the office.";
+            terminal.Answer(parsed.GetValue(json), new { File = path, Requests = names }, text);
+        });
+        return command;
+    }
+
+    private static CommandWithExample Import(Terminal terminal, Option<bool> json)
+    {
+        var file = new Argument<string>("FILE") { Description = "The members file from the office." };
+        var identity = CreateFolderOption();
+        var command = new CommandWithExample("import",
+            "Gives a members file to one node or person, without the hub. A running node needs no restart.",
+            "fedactors members import members.json --identity /var/lib/fedactors/identity")
+        { file, identity };
+        command.SetAction(parsed =>
+        {
+            var folder = new IdentityFolder(ChooseFolder(parsed.GetValue(identity), terminal));
+            var members = MembersFileTransfer.Import(parsed.GetValue(file)!, folder, terminal.ToProgress());
+            var name = folder.ReadOwner().Name;
+            terminal.Answer(parsed.GetValue(json), new { Name = name, members.Version },
+                $"'{name}' now has the members file of version {members.Version}.");
+        });
+        return command;
+    }
+}

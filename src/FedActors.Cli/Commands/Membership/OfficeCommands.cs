@@ -1,0 +1,263 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using FedActors.Cli.Commands.Options;
+using FedActors.Client.Office;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Membership;
+
+/// <summary><c>fedactors office</c>: decides who belongs to a federation. No command uses the network.</summary>
+internal static class OfficeCommands
+{
+    private const string HubName = FederationOffice.HubName;
+
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("office", "At the federation's office, offline: invites, admits and revokes members.")
+        {
+            Init(terminal, json), Invite(terminal, json), Admit(terminal, json), Revoke(terminal, json),
+            CatchUp(terminal, json),
+        };
+
+    private static CommandWithExample Init(Terminal terminal, Option<bool> json)
+    {
+        var office = OfficeFolder();
+        var federation = Required("--federation", "NAME", "The federation's name.");
+        var hubs = Optional<string[]>("--hub", "HOST:PORT",
+            "The hub's address. Repeat the option for each node of the hub. Many firewalls allow only port 443.");
+        hubs.Required = true;
+        var passphrase = Switch("--passphrase",
+            $"Asks for a passphrase that encrypts the office's key. Scripts set {Passphrase.Variable} or "
+                + $"{Passphrase.FileVariable} instead.");
+        var output = InvitationFolder();
+        var command = new CommandWithExample("init", "Creates a federation, and invites its hub.",
+            "fedactors office init --federation stroke --hub hub.example.org:443 --passphrase")
+        { office, federation, hubs, passphrase, output };
+        command.SetAction(parsed =>
+        {
+            var folder = parsed.GetValue(office)!;
+            var authority = FederationOffice.Create(folder, parsed.GetValue(federation)!, parsed.GetValue(hubs)!,
+                () => Passphrase.Choose(terminal, parsed.GetValue(passphrase)), terminal.Clock);
+            var invitation = authority.InviteHub(parsed.GetValue(output)!);
+            var document = new
+            {
+                Office = folder,
+                Federation = parsed.GetValue(federation),
+                Fingerprint = $"{authority.Fingerprint}",
+                Invitation = invitation,
+            };
+            terminal.Answer(parsed.GetValue(json), document, $"""
+                The federation is created in {folder}. Keep this folder off the network, and away from the hub.
+                Fingerprint: {authority.Fingerprint}
+                Next, carry {invitation} to the hub's machine, and run there: fedactors join {HubName}.invite
+                """);
+        });
+        return command;
+    }
+
+    private static CommandWithExample Invite(Terminal terminal, Option<bool> json)
+    {
+        var names = new Argument<string[]>("NAME") { Description = "Whom to invite.", Arity = ArgumentArity.OneOrMore };
+        var role = Required("--role", "ROLE", "hub, hospital, researcher, operator or auditor.");
+        role.AcceptOnlyFromAmong([.. Enum.GetValues<Role>().Select(EnumNames.Of)]);
+        var office = OfficeFolder();
+        var output = InvitationFolder();
+        var days = Count("--days", "N", "Days until the invitation expires.",
+            CertificateAuthority.InvitationDays, 1, 90);
+        var fullName = WithDefault("--full-name", "TEXT", "The person's name, for the data officers.", "");
+        var institution = WithDefault("--institution", "TEXT", "Where the person works, for the data officers.", "");
+        var command = new CommandWithExample("invite",
+            "Writes NAME.invite for each name. It cancels an earlier invitation. A member that has lost its key is "
+                + "invited again.",
+            "fedactors office invite berlin milan paris --role hospital")
+        { names, role, fullName, institution, office, output, days };
+        command.SetAction(parsed =>
+        {
+            var authority = Open(parsed.GetValue(office)!, terminal);
+            var chosen = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
+            var identity = new RealIdentity(parsed.GetValue(fullName)!.Trim(), parsed.GetValue(institution)!.Trim());
+            var files = authority.Invite(parsed.GetValue(names)!, chosen, parsed.GetValue(output)!,
+                parsed.GetValue(days), identity is ("", "") ? null : identity);
+            terminal.Answer(parsed.GetValue(json), new { Invitations = files }, $"""
+                {string.Join('\n', files)}
+                Each invitation is a secret. Send it directly to its member, never through the hub's operator.
+                """);
+        });
+        return command;
+    }
+
+    private static CommandWithExample Admit(Terminal terminal, Option<bool> json)
+    {
+        var files = new Argument<string[]>("REQUESTS")
+        {
+            Description = "Files from 'members pull' or from 'join'. Without one, only the members file is renewed.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var codes = Optional<string[]>("--code", "CODE",
+            "Admits only the request with this code, which the member has read out by telephone. May be repeated.");
+        var days = Count("--certificate-days", "N",
+            "The same as --days, because certificates expire with the file. If you give both, the smaller counts.",
+            CertificateAuthority.FileDays, 1, 3_650);
+        var hubs = Optional<string[]>("--hub", "HOST:PORT", "Replaces the hub's addresses. May be repeated.");
+        var command = new CommandWithExample("admit",
+            "Grants requests to join, and writes the next members file. Each file renews all certificates.",
+            "fedactors office admit requests.json")
+        { files, codes, days, hubs };
+        var next = new NextFile(command, days);
+        command.SetAction(parsed =>
+        {
+            var authority = Open(next.ReadOffice(parsed), terminal);
+            var verdicts = authority.Admit(
+                parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? []);
+            var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
+            foreach (var verdict in refused)
+                terminal.ProgressText.WriteLine($"Refused the request with the code {verdict.Code}. {verdict.Refusal}");
+            var path = next.Write(parsed, authority);
+            Show(verdicts, path, authority, terminal, parsed.GetValue(json));
+            return (int)(refused.Count == 0 ? ExitCode.Done : ExitCode.VerificationFailed);
+        });
+        return command;
+    }
+
+    private static CommandWithExample Revoke(Terminal terminal, Option<bool> json)
+    {
+        var name = new Argument<string>("NAME") { Description = "The member, or the invited name." };
+        var command = new CommandWithExample("revoke",
+            "Revokes a member's key or cancels its invitation, and writes the next members file.",
+            "fedactors office revoke berlin")
+        { name };
+        var next = new NextFile(command);
+        command.SetAction(parsed =>
+        {
+            var authority = Open(next.ReadOffice(parsed), terminal);
+            var revoked = parsed.GetValue(name)!;
+            authority.Revoke(revoked);
+            var path = next.Write(parsed, authority);
+            var document = new { Revoked = revoked, File = path, authority.Members.Version };
+            terminal.Answer(parsed.GetValue(json), document,
+                $"'{revoked}' is revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
+        });
+        return command;
+    }
+
+    private static CommandWithExample CatchUp(Terminal terminal, Option<bool> json)
+    {
+        var files = new Argument<string[]>("FILE")
+        {
+            Description = "The hub's identity/members.json, and that of each member which refuses the office's files.",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var command = new CommandWithExample("catch-up",
+            "After the office was restored from a copy: takes over the members and revocations that it has missed, "
+                + "and writes a members file that ends the fork.",
+            "fedactors office catch-up hub-members.json")
+        { files };
+        var next = new NextFile(command);
+        command.SetAction(parsed =>
+        {
+            var authority = Open(next.ReadOffice(parsed), terminal);
+            var report = authority.CatchUp(parsed.GetValue(files)!);
+            var path = next.Write(parsed, authority);
+            var document = new
+            {
+                report.HadMissed,
+                report.Joined,
+                report.Revoked,
+                report.Uninvited,
+                File = path,
+                authority.Members.Version,
+            };
+            var lines = DescribeCatchUp(report).Append(DescribeFile(path, authority));
+            terminal.Answer(parsed.GetValue(json), document, string.Join('\n', lines));
+        });
+        return command;
+    }
+
+    private static IEnumerable<string> DescribeCatchUp(OfficeRecoveryReport report)
+    {
+        yield return report.HadMissed
+            ? "The office has caught up. Repeat each revocation that it had made after the newest of these files."
+            : "The office knew these files already. If a member refuses the new file, catch up with that member's.";
+        if (!report.Joined.IsEmpty)
+            yield return $"Members that this copy did not know: {string.Join(", ", report.Joined)}.";
+        if (!report.Revoked.IsEmpty)
+            yield return $"Revoked: {string.Join(", ", report.Revoked)}. A return needs a new invitation and key.";
+        if (!report.Uninvited.IsEmpty)
+            yield return $"These invitations no longer count: {string.Join(", ", report.Uninvited)}. Invite again "
+                + "those who should still join.";
+    }
+
+    private static void Show(
+        ImmutableArray<RequestOutcome> verdicts, string path, FederationOffice authority, Terminal terminal,
+        bool isJson)
+    {
+        var admitted = verdicts.Where(verdict => verdict.Member is not null)
+            .Select(verdict => new { verdict.Member!.Name, Role = EnumNames.Of(verdict.Member.Role), verdict.Code })
+            .ToList();
+        var refused = verdicts.Where(verdict => verdict.Refusal is not null)
+            .Select(verdict => new { Name = verdict.Refusal!.Where, verdict.Code, Fault = verdict.Refusal.Code });
+        var document = new
+        {
+            Admitted = admitted,
+            Refused = refused,
+            File = path,
+            authority.Members.Version,
+            Fingerprint = $"{authority.Fingerprint}",
+        };
+        var lines = admitted.Select(one => $"Admitted {one.Name} as {one.Role}. Code: {one.Code}").ToList();
+        if (admitted.Count > 0)
+            lines.Add("Compare each code with its member by telephone. If one differs, revoke that member.");
+        lines.Add(DescribeFile(path, authority));
+        terminal.Answer(isJson, document, string.Join('\n', lines));
+    }
+
+    private static string DescribeFile(string path, FederationOffice authority)
+    {
+        var list = authority.Members;
+        return $"{path} has version {list.Version}, and expires on {list.Expires.UtcDateTime:u}. Give it to the hub "
+            + "with 'fedactors members push', or with 'fedactors members import' if the hub does not run yet.";
+    }
+
+    private static FederationOffice Open(string folder, Terminal terminal) =>
+        new(CertificateAuthority.Open(folder, () => Passphrase.Read(terminal), terminal.Clock));
+
+    private static Option<string> OfficeFolder() => WithDefault("--office", "DIR", "The office's folder.", "office");
+
+    private static Option<string> InvitationFolder() => WithDefault("--out", "DIR", "The folder for invitations.", ".");
+
+    /// <summary>The options of a command that issues a members file.</summary>
+    private sealed class NextFile
+    {
+        private readonly Option<string> _office = OfficeFolder();
+
+        private readonly Option<string> _output =
+            WithDefault("--out", "FILE", "The new members file.", MembersFile.DefaultName);
+
+        private readonly Option<int> _days = Count("--days", "N",
+            "Days until the members file and its certificates expire.", CertificateAuthority.FileDays, 1, 3_650);
+
+        private readonly Option<int>[] _lifetimes;
+
+        /// <param name="otherDays">The command's own options that mean the same as <c>--days</c>.</param>
+        public NextFile(Command command, params Option<int>[] otherDays)
+        {
+            command.Add(_office);
+            command.Add(_output);
+            command.Add(_days);
+            _lifetimes = [_days, .. otherDays];
+        }
+
+        public string ReadOffice(ParseResult parsed) => parsed.GetValue(_office)!;
+
+        public string Write(ParseResult parsed, FederationOffice authority)
+        {
+            var path = parsed.GetValue(_output)!;
+            var given = _lifetimes.Where(option => parsed.GetResult(option) is { Implicit: false });
+            authority.Issue(path, given.DefaultIfEmpty(_days).Min(option => parsed.GetValue(option)));
+            return path;
+        }
+    }
+}

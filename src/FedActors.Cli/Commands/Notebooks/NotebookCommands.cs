@@ -1,0 +1,219 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using FedActors.Cli.Commands.Options;
+using FedActors.Cli.Commands.Researchers;
+using FedActors.Cli.Output;
+using FedActors.Client.Connection;
+using FedActors.Client.Documents;
+using FedActors.Client.Files;
+using FedActors.Client.Notebooks;
+using FedActors.Client.Results;
+using FedActors.Client.Signing;
+using FedActors.Core.Dictionaries;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Wording;
+using FedActors.Runtime.Api;
+using FedActors.Simulation.Runs;
+using FedActors.Tables.Patients;
+using Spectre.Console;
+
+namespace FedActors.Cli.Commands.Notebooks;
+
+/// <summary><c>fedactors notebook</c>: the commands behind the packages for Python and R. Each reads a
+/// <see cref="NotebookRequest"/> and answers in JSON. A package pipes its request, so patients reach no file.</summary>
+internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
+{
+    private readonly Argument<string?> _request = new("REQUEST")
+    {
+        Description = "A JSON file. Default: standard input.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private delegate Task<object> Answer(
+        NotebookRequest request, ParseResult parsed, CancellationToken cancellationToken);
+
+    private ProgressLog Progress => terminal.ToProgress() with { IsBrief = true };
+
+    public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/python-and-r.md.")
+    {
+        CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
+        CreateTerms(), CreateServe(),
+    };
+
+    private CommandWithExample CreateServe()
+    {
+        var command = new CommandWithExample("serve",
+            "Runs the commands that a package pipes to it, until the package ends.", "fedactors notebook serve");
+        command.SetAction(async (_, cancellationToken) =>
+        {
+            var pipes = new NotebookPipes(Console.OpenStandardInput(), Console.OpenStandardOutput());
+            using var server = new NotebookServer(terminal, simulate, pipes);
+            await server.RunAsync(cancellationToken);
+        });
+        return command;
+    }
+
+    private CommandWithExample CreateRun()
+    {
+        var command = Begin("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancellationToken) =>
+        {
+            if (request.Study is null)
+                return Describe(await SimulateAsync(request, cancellationToken));
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var study = new NotebookStudy(endpoint, Progress);
+            var job = await study.SubmitAsync(request, cancellationToken);
+            return Describe(
+                await ResearcherCommands.WaitAsync(job.Job, study.FetchAsync(job, request, cancellationToken)));
+        });
+    }
+
+    private CommandWithExample CreatePropose()
+    {
+        var command = Begin("propose", "Proposes or amends a study whose jobs need no files.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            return (await new NotebookStudy(endpoint, Progress).ProposeAsync(request, cancellationToken)).ToJson();
+        });
+    }
+
+    private CommandWithExample CreateWrite()
+    {
+        var command = Begin("write", "Writes the files or the dossier of a study. With a dictionary, it needs no hub.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancellationToken) =>
+        {
+            if (request.Dictionary is not null)
+                return Write(request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var draft = new StudyDraft(request.Study, endpoint.RequirePerson().Name);
+            var columns = await new NotebookStudy(endpoint, Progress)
+                .FetchColumnsAsync(draft.WithoutJobs, cancellationToken);
+            return Write(request, draft, columns);
+        });
+    }
+
+    private object Write(NotebookRequest request, StudyDraft draft, ImmutableArray<DeclaredColumn> columns)
+    {
+        if (request.Dossier is not { } dossier)
+            return new { File = draft.WriteFiles(request.Folder, columns, Progress) };
+        OutputFile.RequireNew(dossier);
+        StudyDossier.Write(draft.Compile(columns), new DataDictionary(columns), dossier);
+        return new { File = dossier };
+    }
+
+    private CommandWithExample CreateReport()
+    {
+        var command = Begin("report", "Runs all planned jobs of a study, and answers with their results and faults.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var name = $"{request.Study}";
+            var folder = new NotebookStudy(endpoint, Progress).Locate(request, name);
+            var run = new StudyRun(endpoint, Progress).RunAsync(name, folder, cancellationToken);
+            var outcomes = await ResearcherCommands.WaitAsync(name, run);
+            return new
+            {
+                Page = Path.Combine(folder, ResultFolder.StudyPage),
+                Document = Path.Combine(folder, ResultFolder.StudyDocument),
+                Supplement = Path.Combine(folder, ResultFolder.StudySupplement),
+                Results = outcomes.Where(one => one.Result is not null)
+                    .ToDictionary(one => one.Job, one => Describe(new(one.Result!, one.Folder))),
+                Failures = outcomes.Where(one => one.Fault is not null).ToDictionary(one => one.Job, one => new
+                {
+                    ExitCode = (int)one.Fault!.Number.ExitCode,
+                    Faults = new[] { new { one.Fault.Code, one.Fault.What, one.Fault.Where, one.Fault.Fix } },
+                }),
+            };
+        });
+    }
+
+    private CommandWithExample CreatePredict() => Serve(
+        Begin("predict", "Applies a regression or a trained model to a data frame."),
+        async (request, _, cancellationToken) =>
+            await NotebookPatients.PredictAsync(request, Progress, cancellationToken));
+
+    private CommandWithExample CreateDictionary()
+    {
+        var command = Begin("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            return await new NotebookStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancellationToken);
+        });
+    }
+
+    private CommandWithExample CreateTerms()
+    {
+        var command = Begin("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancellationToken) =>
+        {
+            var terms = new NotebookNetworkInputs(request);
+            if (request.Frame is not null)
+                return terms.Describe(SimulatedFrame.DeclareColumns(terms.Request, cancellationToken));
+            if (request.Dictionary is not null)
+            {
+                var plan = request.Study is null ? null : new StudyDraft(request.Study, person: null).WithoutJobs;
+                return terms.Describe(plan ?? request.ReadVocabulary(), request.ReadDictionary().Entries);
+            }
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            return await new NotebookStudy(endpoint, Progress).DescribeAsync(terms, cancellationToken);
+        });
+    }
+
+    private CommandWithExample CreateMock()
+    {
+        var command = Begin("mock", "Makes up a data frame that follows a dictionary.");
+        var size = new MockOptions(command);
+        return Serve(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.MakeUp(
+            request.ReadDictionary(), parsed.GetValue(size.Patients), size.NameHospitals(parsed))));
+    }
+
+    private Task<NotebookResult> SimulateAsync(NotebookRequest request, CancellationToken cancellationToken) =>
+        SimulatedFrame.RunAsync(request,
+            (file, options) =>
+                RoundProgress.WatchAsync(terminal, observer => simulate(file, options, observer, cancellationToken)),
+            Progress, cancellationToken);
+
+    private static object Describe(NotebookResult result)
+    {
+        using var text = new StringWriter();
+        var console = Terminal.ConsoleOn(text, plain: true, colours: false);
+        ResultTablePrinter.Print(console, result.Result, explains: true);
+        ResultTablePrinter.PrintTables(console, TrainingTables.ListTests(result.Result), explains: true);
+        if (result.Summary is { Federated.Failed: null } summary)
+        {
+            console.WriteLine();
+            console.WriteLine("The simulation's own test. It has no noise, and hides no small count.");
+            var words = CaseNouns.Choose(DataDescription.None, result.Result.ModelFacts, result.Result.Label);
+            ComparisonText.PrintTable(console, summary, words);
+        }
+        var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
+        return result.ToDocument(string.Join('\n', lines));
+    }
+
+    private Stream OpenInput() => (terminal as NotebookTerminal)?.Request ?? Console.OpenStandardInput();
+
+    private CommandWithExample Begin(string name, string description) =>
+        new(name, description, $"fedactors notebook {name} request.json --json") { _request };
+
+    private CommandWithExample Serve(CommandWithExample command, Answer answer)
+    {
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var file = parsed.GetValue(_request);
+            await using var json = file is null ? OpenInput() : File.OpenRead(file);
+            var request = await NotebookRequest.ReadAsync(json, cancellationToken);
+            terminal.Answer(isJson: true, await answer(request, parsed, cancellationToken), text: "");
+        });
+        return command;
+    }
+}

@@ -1,0 +1,117 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.Options;
+using FedActors.Node.Backups;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Operators;
+
+/// <summary><c>fedactors backup</c> and <c>fedactors restore</c>.</summary>
+internal static class BackupCommands
+{
+    private const string AboutPassphrase =
+        $"The passphrase comes from the keyboard, {Passphrase.Variable} or {Passphrase.FileVariable}.";
+
+    public static Command CreateBackup(Terminal terminal, Option<bool> json)
+    {
+        var config = Required("--config", "NODE.conf", "The node file of a hub or a hospital.");
+        var output = Optional<string?>("--out", "FILE", "A new file, or a folder. Default: the current folder.");
+        var command = new CommandWithExample("backup",
+            "Writes a node's keys, settings, database, ledger, decisions and record of releases into one encrypted "
+                + $"file. The node may be running. The file holds no snapshot of patients. {AboutPassphrase}",
+            "fedactors backup --config node.conf --out /mnt/backups") { config, output };
+        command.SetAction(parsed =>
+        {
+            var node = NodeFile.ReadPlaces(parsed.GetValue(config)!);
+            var file = parsed.GetValue(output) ?? ".";
+            if (Directory.Exists(file))
+                file = Path.Combine(file, NameFile(node, terminal.Clock.GetUtcNow()));
+            var backup = NodeBackup.Write(node, file, ChoosePassphrase(terminal), terminal.Clock);
+            var bytes = new FileInfo(file).Length;
+            terminal.Answer(
+                parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
+                $"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). Keep it on another machine, and "
+                    + "the passphrase in a third place. Without the passphrase, nobody can restore it.");
+        });
+        return command;
+    }
+
+    public static Command CreateRestore(Terminal terminal, Option<bool> json)
+    {
+        var file = new Argument<string>("FILE") { Description = "The backup." };
+        var config = Required("--config", "NODE.conf", "The node file. If it is missing, it comes from the backup.");
+        var replace = Switch("--replace", "Move the node's present state aside. Without this, a node must have none.");
+        var keep = Switch("--keep-database", "Leave the PostgreSQL database as it is, because it has survived.");
+        var command = new CommandWithExample("restore",
+            "Checks a backup, and puts it in place of a stopped node. A restored hospital releases nothing until its "
+                + $"ledger is reconciled and its data officer has approved again. {AboutPassphrase}",
+            "fedactors restore berlin.backup --config node.conf") { file, config, replace, keep };
+        command.SetAction(parsed =>
+        {
+            var passphrase = Passphrase.Read(terminal) ?? throw RefusePassphrase("There is no passphrase.");
+            var restore = new NodeRestore(parsed.GetValue(config)!, Environment.UserName, terminal.Clock)
+            {
+                Replaces = parsed.GetValue(replace),
+                KeepsDatabase = parsed.GetValue(keep),
+            };
+            Show(terminal, parsed.GetValue(json), restore.Run(parsed.GetValue(file)!, passphrase));
+        });
+        return command;
+    }
+
+    private static string NameFile(NodeOptions node, DateTimeOffset now) =>
+        $"{new IdentityFolder(node.Identity).ReadOwner().Name}-{now:yyyyMMdd-HHmmss}.backup";
+
+    private static void Show(Terminal terminal, bool isJson, RestoreReport report)
+    {
+        var backup = report.Backup;
+        var steps = (report.Node.Hospital is null ? ListHubSteps(report) : ListHospitalSteps(report)).ToList();
+        terminal.Notes(report.Notes);
+        var document = new { backup.Owner.Name, backup.TakenAt, report.LedgerRecord, report.Notes, NextSteps = steps };
+        terminal.Answer(isJson, document, $"{backup.Owner.Name} is restored from its backup of {backup.TakenAt:u}. "
+            + $"Next:\n{string.Join('\n', steps.Select((step, index) => $"{index + 1}. {step}"))}");
+    }
+
+    private static IEnumerable<string> ListHubSteps(RestoreReport report)
+    {
+        yield return AskForMembers(report);
+        yield return "Start the node.";
+        yield return "Tell the researchers. Studies and results that are newer than the backup are lost. A job that "
+            + "went on after the backup fails, and needs another name.";
+    }
+
+    private static IEnumerable<string> ListHospitalSteps(RestoreReport report)
+    {
+        var config = report.Node.File;
+        yield return AskForMembers(report);
+        yield return "Put back what no backup holds: the patients' files, the list of opt-outs, and training "
+            + $"programs. Check that the policy is current.\n     fedactors data check --config {config}";
+        if (report.Node.Hospital!.Privacy is { Ledger: var ledger })
+            yield return "Reconcile the ledger. The hub's operator finds its HEAD with 'fedactors privacy status'. "
+                + "Leave --witness out only if you know that no job with noise has run since the backup.\n"
+                + $"     fedactors privacy reconcile --ledger {ledger} "
+                + $"--operator NAME --reason restored --shared-up-to {report.LedgerRecord} --witness HEAD";
+        yield return "Start the node.";
+        yield return "The data officer approves each study again, and then each of its jobs. Until then, nothing "
+            + $"leaves.\n     fedactors study list --config {config}";
+    }
+
+    private static string AskForMembers(RestoreReport report) =>
+        "Get the newest members file from the office. That of the backup may admit revoked members.\n"
+        + $"     fedactors members import members.json --identity {report.Node.Identity}";
+
+    private static string ChoosePassphrase(Terminal terminal)
+    {
+        var passphrase = Passphrase.Choose(terminal, isWanted: !Console.IsInputRedirected);
+        return passphrase?.Length >= Passphrase.Shortest
+            ? passphrase
+            : throw RefusePassphrase($"A backup needs a passphrase of at least {Passphrase.Shortest} characters.");
+    }
+
+    private static FaultException RefusePassphrase(string what) => new(new Fault(
+        RuntimeFaults.PassphraseWrong, what, "",
+        $"Type it at a terminal, or set {Passphrase.Variable} or {Passphrase.FileVariable}."));
+}

@@ -1,0 +1,22 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.Simulations;
+using FedActors.Simulation.Patients;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Options;
+
+/// <summary>The options of a command that asks about a job, and runs nothing.</summary>
+internal sealed class JobFileOptions
+{
+    public Option<string?> Data { get; } = DataFolder();
+
+    public Option<string[]> Set { get; } = SetKey();
+
+    /// <inheritdoc cref="SizedJob.Read"/>
+    public SizedJob Read(ParseResult parsed, string job, CancellationToken cancellationToken)
+    {
+        var overrides = SimulateCommand.Overrides(parsed.GetValue(Set) ?? [], seed: null, rounds: null);
+        return SizedJob.Read(
+            new SimulationOptions(job, parsed.GetValue(Data), null, overrides, Fresh: false), cancellationToken);
+    }
+}

@@ -1,0 +1,37 @@
+using System.CommandLine;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Options;
+
+/// <summary>The options of a command that makes up patients.</summary>
+internal sealed class MockOptions
+{
+    /// <summary>Adds the options to a command.</summary>
+    public MockOptions(Command command)
+    {
+        command.Add(Patients);
+        command.Add(Hospitals);
+        command.Add(Names);
+    }
+
+    public Option<int> Patients { get; } = Count("--patients", "N", "The number of patients.", 1000, 1, 10_000_000);
+
+    private Option<int> Hospitals { get; } = Count("--hospitals", "N", "The number of hospitals.", 5, 1, 10_000);
+
+    private Option<string?> Names { get; } = Optional<string?>("--hospital-names", "A,B,C",
+        "The hospitals of your study, instead of --hospitals. A job that names a hospital needs them.");
+
+    /// <summary>The values of the column <c>hospital</c>.</summary>
+    /// <exception cref="FaultException">The options contradict each other, or a name is empty.</exception>
+    public string[] NameHospitals(ParseResult parsed)
+    {
+        if (parsed.GetValue(Names)?.Split(',', StringSplitOptions.TrimEntries) is not { } names)
+            return [.. Enumerable.Range(1, parsed.GetValue(Hospitals)).Select(number => $"made-up-{number}")];
+        if (parsed.GetResult(Hospitals) is { Implicit: false } || !names.All(HospitalId.IsValid))
+            throw new FaultException(new Fault(InputFaults.Usage, "Give either a number of hospitals, or their names.",
+                "command line", "Write --hospitals 3, or --hospital-names bern,lyon,paris."));
+        return names;
+    }
+}

@@ -1,0 +1,180 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using System.Text.Json;
+using FedActors.Cli.Output;
+using FedActors.Client.Drafts;
+using FedActors.Client.Files;
+using FedActors.Client.Results;
+using FedActors.Core.Results;
+using FedActors.Data.Drafting;
+using FedActors.Learning.Export;
+using FedActors.Protocol.Faults;
+using FedActors.Simulation.Images;
+using FedActors.Tables.Inputs;
+using Spectre.Console;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Researchers;
+
+/// <summary><c>fedactors data describe</c> and <c>fedactors predict</c>: commands for a person's own tables.</summary>
+internal static class DataCommands
+{
+    public static Command Data(Terminal terminal, Option<bool> json) =>
+        new("data", "Looks at tables of patients.")
+        {
+            Describe(terminal, json), DictionaryCommands.Check(terminal, json), DictionaryCommands.Mock(terminal, json),
+        };
+
+    private static CommandWithExample Describe(Terminal terminal, Option<bool> json)
+    {
+        var files = new Argument<string[]>("FILE")
+        {
+            Description = "CSV, Parquet or JSON files, or a folder of them. All must have the same columns.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var query = Query();
+        var write = Optional<string?>("--write", "JOB.conf", "Drafts a job and, beside it, a dictionary.");
+        var target = Optional<string?>("--target", "COLUMN",
+            "With --write: the outcome. Write COLUMN=VALUE to say which value is the event.");
+        var time = Optional<string?>("--time", "COLUMN", "With --write: the time until the event or the last visit.");
+        var command = new CommandWithExample(
+            "describe",
+            "Shows each column of a table: what it holds, missing values, range, and anything suspicious.",
+            "fedactors data describe patients.csv --write job.conf --target died")
+        {
+            files, query, write, target, time,
+        };
+        command.SetAction((parsed, cancellationToken) =>
+        {
+            if (parsed.GetValue(write) is null && (parsed.GetValue(target) ?? parsed.GetValue(time)) is not null)
+                throw new FaultException(new Fault(InputFaults.Usage,
+                    "--target and --time have no effect without --write.", "command line", "Add --write JOB.conf."));
+            var profile = new TableProfile(parsed.GetValue(files) ?? [], parsed.GetValue(query), cancellationToken);
+            if (profile.MarksNotice is { } notice)
+                terminal.ProgressText.WriteLine(notice);
+            var table = profile.Table;
+            terminal.Notes(table.Notes);
+            var profiles = profile.ListProfiles();
+            // The table helps a person to answer the draft's questions. JSON has one document: the table or a fault.
+            if (!parsed.GetValue(json))
+                Print(terminal.Output, table.Rows, profiles);
+            if (parsed.GetValue(write) is { } path)
+            {
+                var outcome = TargetDraft.Read(table, parsed.GetValue(target), parsed.GetValue(time));
+                JobDraft.Write(path, profile, outcome, terminal.ToProgress());
+            }
+            terminal.Answer(parsed.GetValue(json), new { table.Rows, Columns = profiles }, () => { });
+            return Task.FromResult((int)ExitCode.Done);
+        });
+        return command;
+    }
+
+    private static void Print(IAnsiConsole console, int rows, List<ColumnProfile> profiles)
+    {
+        console.WriteLine($"{rows:#,0} rows, {profiles.Count:#,0} columns");
+        var grid = new Spectre.Console.Table().Border(TableBorder.Simple)
+            .AddColumns("Column", "Holds", "Missing", "Values", "Remark");
+        foreach (var profile in profiles)
+            grid.AddRow(new Text[]
+            {
+                new(profile.Name), new(profile.Kind),
+                new(profile.Missing == 0 ? "" : $"{profile.Missing:#,0} ({100.0 * profile.Missing / rows:0.#} %)"),
+                new(profile.Values), new(profile.Remark),
+            });
+        console.Write(grid);
+    }
+
+    public static Command Predict(Terminal terminal, Option<bool> json)
+    {
+        var result = Result();
+        var data = Optional<string[]>("--data", "FILE",
+            "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
+                + "A second --data names the folder of their images.");
+        var query = Query();
+        var output = Optional<string?>("--out", "FILE.csv", "The file for the result. Default: standard output.");
+        var report = Optional<string?>("--report", "PAGE.html",
+            "Also writes a page with the images on which the model is right, wrong or unsure. The table "
+                + "needs the columns file and the target.");
+        var command = new CommandWithExample(
+            "predict",
+            "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
+            + "the probability, the number, the class, or the risk until the last of the model's times.",
+            "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
+        { result, data, query, output, report };
+        command.SetAction((parsed, cancellationToken) =>
+        {
+            var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
+            var given = parsed.GetValue(data) ?? [];
+            var page = parsed.GetValue(report);
+            if (page is not null && model.Facts.Network?.Mask is not null)
+                throw new FaultException(new Fault(InputFaults.Usage, "The page cannot show masks.", report.Name,
+                    "Leave out the option. --out FILE.csv also writes the masks."));
+            var images = page is null && model.Design.Files.IsEmpty ? [] : Array.FindAll(given, Directory.Exists);
+            var files = Array.FindAll(given, name => !images.Contains(name));
+            var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
+            if (model.Facts.Network is not null)
+                source = source with { Folders = ListFolders(images, files) };
+            var patients = new TablePredictor(model, source, files, readsTarget: page is not null, cancellationToken);
+            if (page is not null)
+            {
+                var html = ImagePage.Render(
+                    model, patients.Table, patients.Numbers, ListFolders(images, files), cancellationToken);
+                using (var file = OutputFile.Create(page))
+                    file.Write(html);
+                terminal.ProgressText.WriteLine($"Report: {page}");
+            }
+            terminal.Notes(patients.Notes);
+            var path = parsed.GetValue(output);
+            if (path is not null)
+            {
+                patients.WriteCsv(path);
+                terminal.ProgressText.WriteLine($"{patients.Table.Rows:#,0} rows and their predictions are in {path}.");
+            }
+            if (patients.Network is { Masks: [_, ..] } network)
+                terminal.Notes([$"A prediction is the mask's share of all pixels. {WriteMasks(network, path)}"]);
+            if (parsed.GetValue(json))
+                terminal.OutputText.WriteLine(Document(model, patients));
+            else if (path is null)
+                patients.WriteCsv(terminal.OutputText);
+            return Task.CompletedTask;
+        });
+        return command;
+    }
+
+    private static string WriteMasks(NetworkPredictor network, string? table)
+    {
+        if (table is null)
+            return "To get the masks too, add --out FILE.csv.";
+        var path = Path.ChangeExtension(table, ".masks.npy");
+        network.WriteMasks(path);
+        return $"The probabilities of all pixels are in {path}.";
+    }
+
+    private static string Document(TrainedModel model, TablePredictor patients)
+    {
+        var classes = model.Facts.Outcome == OutcomeKind.Class ? model.Facts.Classes.ToArray() : null;
+        return JsonSerializer.Serialize(new
+        {
+            Predictions = patients.ListAnswers(),
+            Classes = classes,
+            Probabilities = classes is null ? null : patients.Numbers.Chunk(classes.Length),
+            Horizon = model.Baseline?.Times.Max(),
+            Times = model.Baseline is null ? null : patients.Risks,
+        }, ResultJson.Indented);
+    }
+
+    // Images lie in a folder of their own, in that of their table, or in the current one.
+    private static ImmutableArray<string> ListFolders(string[] images, string[] files)
+    {
+        var ofTables = files.Select(file => Path.GetDirectoryName(Path.GetFullPath(file))!);
+        return [.. images.Select(Path.GetFullPath), .. ofTables.Append(Environment.CurrentDirectory).Distinct()];
+    }
+
+    public static Argument<string> Result() => new("RESULT")
+    {
+        Description = "The folder of a training, of an adapted model, or of a regression. Or a model.json.",
+    };
+
+    public static Option<string?> Query() => Optional<string?>("--query", "SQL",
+        "A query in DuckDB's SQL instead of a file. It can name files: SELECT * FROM 'patients.csv'.");
+}

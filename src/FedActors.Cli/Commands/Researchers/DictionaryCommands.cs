@@ -1,0 +1,69 @@
+using System.CommandLine;
+using CsvHelper;
+using FedActors.Cli.Commands.Options;
+using FedActors.Client.Files;
+using FedActors.Data;
+using FedActors.Data.Drafting;
+using FedActors.Data.Sections;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Researchers;
+
+/// <summary><c>fedactors data check</c> and <c>fedactors data mock</c>.</summary>
+internal static class DictionaryCommands
+{
+    public static Command Check(Terminal terminal, Option<bool> json)
+    {
+        var config = Required("--config", "NODE.conf", "The hospital's node file.");
+        var command = new CommandWithExample(
+            "check", "Checks the rows of each dataset against its dictionary. Exit code 4: a dataset has faults.",
+            "fedactors data check --config /etc/fedactors/node.conf") { config };
+        command.SetAction(parsed =>
+        {
+            var node = NodeFile.Read(parsed.GetValue(config)!);
+            var hospital = node.Hospital ?? throw new FaultException(new Fault(InputFaults.Usage,
+                "A hub has no datasets.", node.File, "Give the node file of a hospital."));
+            var findings = hospital.Datasets.Select(DatasetCheck.Examine).ToList();
+            var passed = findings.FindAll(one => one.Faults.Count == 0);
+            var text = string.Join('\n', passed.Select(one =>
+                $"Dataset {one.Name}: all {one.Rows:#,0} rows of {one.Patients:#,0} patients follow the dictionary."));
+            terminal.Notes(findings.SelectMany(one => one.Notes.Select(note => $"Dataset {one.Name}: {note}")));
+            if (passed.Count < findings.Count)
+            {
+                terminal.ProgressText.WriteLine(text);
+                throw new FaultException(findings.SelectMany(one => one.Faults));
+            }
+            terminal.Answer(parsed.GetValue(json), new { Datasets = findings }, text);
+        });
+        return command;
+    }
+
+    public static Command Mock(Terminal terminal, Option<bool> json)
+    {
+        var file = new Argument<string>("DICTIONARY") { Description = "A dictionary file." };
+        var output = Required("--out", "FILE.csv", "A new file for the patients.");
+        var command = new CommandWithExample(
+            "mock", "Makes up patients and hospitals that follow a dictionary, to try jobs on. Results mean nothing.",
+            "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output };
+        var size = new MockOptions(command);
+        command.SetAction(parsed =>
+        {
+            var dictionary = DictionaryFile.Read(parsed.GetValue(file)!, DictionarySection.Read);
+            var path = parsed.GetValue(output)!;
+            var count = parsed.GetValue(size.Patients);
+            var hospitals = size.NameHospitals(parsed);
+            OutputFile.RequireNew(path);
+            using (var csv = CsvWriter.Create(OutputFile.Create(path), new CsvWriterOptions { NewLine = "\n" }))
+            {
+                foreach (var cells in MockPatients.MakeLines(dictionary, count, hospitals))
+                    csv.WriteRecord(cells.ToArray());
+            }
+            terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },
+                $"{count:#,0} made-up patients are in {path}.");
+        });
+        return command;
+    }
+}

@@ -1,0 +1,141 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using FedActors.Cli.Commands.Options;
+using FedActors.Core.Noise;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Reports.Wording;
+using FedActors.Runtime.Hocon;
+using static FedActors.Reports.Wording.ResultText;
+
+namespace FedActors.Cli.Commands.Researchers;
+
+/// <summary>
+/// <c>fedactors privacy plan</c>: shows a job's privacy guarantee and its cost before training starts.
+/// </summary>
+internal static class PrivacyPlanCommand
+{
+    private const string Unit = "all records of one patient of one hospital";
+
+    public static Command Create(Terminal terminal, Option<bool> json)
+    {
+        var job = new Argument<string>("JOB.conf") { Description = "The job's HOCON file." };
+        var question = new JobFileOptions();
+        var command = new CommandWithExample(
+            "plan",
+            "Shows a job's privacy guarantee and its cost: whether the patients suffice, the noise, and the effect "
+                + "of dropouts.",
+            "fedactors privacy plan samples/breast-tumour/job.conf --set job.privacy.epsilon=1")
+        { job, question.Data, question.Set };
+        command.SetAction((parsed, cancellationToken) =>
+        {
+            var file = parsed.GetValue(job)!;
+            var sized = question.Read(parsed, file, cancellationToken);
+            var plan = sized.Run;
+            var size = sized.Size;
+            if (plan.Job.Privacy.Mode == PrivacyMode.Off)
+                throw new FaultException(new Fault(InputFaults.MissingKey,
+                    "The job has no privacy guarantee to plan, because its privacy mode is off.",
+                    $"{file}: job.privacy.mode",
+                    "Set a mode and an epsilon, for example --set job.privacy.mode=patient-distributed --set "
+                        + "job.privacy.epsilon=2."));
+            var forecast = PrivacyForecast.Of(plan, size) with { Need = sized.Need };
+            terminal.Answer(parsed.GetValue(json), Document(plan, size, forecast),
+                () => Print(terminal.OutputText, plan, size, forecast));
+            return Task.FromResult((int)ExitCode.Done);
+        });
+        return command;
+    }
+
+    private static StepNoise FindNoise(AnalysisRun plan) => plan.Limits.MainNoise!;
+
+    private static JsonObject Document(AnalysisRun plan, JobSize? size, PrivacyForecast forecast) => new()
+    {
+        ["job"] = plan.Job.Name,
+        ["mode"] = EnumNames.Of(plan.Job.Privacy.Mode),
+        ["unit"] = Unit,
+        ["neighbours"] = "add or remove",
+        ["noiseMultiplier"] = forecast.NoiseMultiplier,
+        ["epsilon"] = forecast.Enforced.Epsilon,
+        ["delta"] = forecast.Enforced.Delta,
+        ["samplingRate"] = FindNoise(plan).Privacy.SamplingRate,
+        ["rounds"] = CountRounds(plan),
+        ["releases"] = FindNoise(plan).Budget.Releases,
+        ["mostSums"] = plan.Limits.MaxRounds,
+        ["stepsPerRound"] = FindNoise(plan).SumsPerRound,
+        ["epsilonAfter"] = new JsonArray([.. forecast.Course.Select(point =>
+            new JsonObject { ["rounds"] = point.Rounds, ["epsilon"] = point.Epsilon })]),
+        ["hospitals"] = size?.Hospitals,
+        ["patients"] = size?.Patients,
+        ["parameters"] = size?.Parameters,
+        ["signalToNoise"] = forecast.SignalToNoise,
+        ["patientsSuffice"] = forecast.Sufficiency is { } verdict ? EnumNames.Of(verdict) : null,
+        ["patientsNeeded"] = forecast.Supply?.Enough ?? (long?)forecast.Need?.Patients,
+        ["eventsNeeded"] = (long?)forecast.Need?.Events,
+        ["verdict"] = forecast.Verdict,
+        ["dropouts"] = new JsonArray([.. forecast.Dropouts.Select(dropout => new JsonObject
+        {
+            ["share"] = dropout.Share, ["hospitals"] = dropout.Hospitals, ["signalToNoise"] = dropout.SignalToNoise,
+            ["moreNoise"] = dropout.MoreNoise,
+        })]),
+        ["falseAlarms"] = PrivacyForecast.FalseAlarms,
+        ["found"] = forecast.Found,
+        ["meaning"] = forecast.Meaning,
+    };
+
+    private static long CountRounds(AnalysisRun plan) =>
+        TrainableModel.Find(plan.Model)?.Schedule.LastRound ?? FindNoise(plan).Rounds;
+
+    private static void Print(TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast)
+    {
+        string Text(double value) => NumberText.Of(value, 4);
+        void Line(string name, string value) => output.WriteLine($"{name,-22}{value}");
+
+        var openEnd = TrainableModel.Find(plan.Model)?.Schedule.OpenEnd;
+        Line("job",
+            $"{plan.Job.Name}, {openEnd ?? Plural(CountRounds(plan), "round")} and "
+                + $"{plan.Outline.SpareReleases} spare, "
+                + $"{Plural(FindNoise(plan).SumsPerRound, "noisy sum")} each");
+        if (plan.Limits.MaxRounds - CountRounds(plan) is > 0 and var others)
+            Line("other sums", $"at most {others}, within the same epsilon");
+        Line("mode", EnumNames.Of(plan.Job.Privacy.Mode));
+        Line("protects", $"{Unit}, added or removed");
+        var atLeast = openEnd is null ? "" : "at least ";
+        Line("noise",
+            $"{atLeast}{Text(forecast.NoiseMultiplier)} times the clip of "
+                + $"{Text(FindNoise(plan).Privacy.Clip)}, "
+                + $"at a sampling rate of {Text(FindNoise(plan).Privacy.SamplingRate)}");
+        Line("epsilon",
+            $"{ResultText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
+                + "charged to each hospital");
+        foreach (var (rounds, epsilon) in forecast.Course)
+            Line($"  after {Plural(rounds, "round")}", ResultText.Bound(epsilon));
+        if (size is { } known && forecast.SignalToNoise is { } ratio)
+        {
+            Line("signal to noise",
+                $"at best {Text(ratio)}, in one step over {Plural(known.Hospitals, "hospital")}, "
+                    + $"{Plural(known.Patients, "patient")}, {Plural(known.Parameters, "parameter")}");
+            foreach (var dropout in forecast.Dropouts)
+                Line($"  {Text(100 * dropout.Share)} % drop out", dropout.SignalToNoise is { } left
+                    ? $"at best {Text(left)} with {Plural(dropout.Hospitals, "hospital")}; epsilon does not change"
+                    : $"no sum: {dropout.Hospitals} hospitals are too few, but the attempt is charged"
+                        + (dropout.MoreNoise is { } more
+                            ? $"; allowing so few needs {Text(more)} times the noise"
+                            : ""));
+        }
+        else if (forecast.Need is null)
+            Line("signal to noise", "unknown, because the job's data are not there");
+        output.WriteLine();
+        if (forecast.Verdict is { } verdict)
+            output.WriteLine(verdict);
+        output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds pay for "
+            + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
+        output.WriteLine(forecast.Meaning);
+        output.WriteLine(
+            "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "
+                + "the timing of messages, and people inside a hospital.");
+    }
+}

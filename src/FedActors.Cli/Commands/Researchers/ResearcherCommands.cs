@@ -1,0 +1,190 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.DataOfficers;
+using FedActors.Cli.Commands.Operators;
+using FedActors.Cli.Commands.Options;
+using FedActors.Cli.Output;
+using FedActors.Client.Connection;
+using FedActors.Client.Files;
+using FedActors.Client.Results;
+using FedActors.Client.Signing;
+using FedActors.CommandLine.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Researchers;
+
+/// <summary>The commands about datasets and studies, and those that sign a job.</summary>
+internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
+{
+    private readonly Argument<string> _job = new("JOB.conf") { Description = "The job's HOCON file." };
+    private readonly Option<string> _study = Required("--study", "NAME", "The study that the job belongs to.");
+
+    private readonly Option<string?> _config =
+        Optional<string?>(
+            "--config", "NODE.conf", "At a hospital: the node file. The command then does not ask the hub.");
+
+    public Command CreateDatasets() => new("datasets", "Shows the hospitals' datasets and dictionaries.")
+    {
+        OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.ListDatasets()), terminal, json),
+        CreateShowDataset(),
+    };
+
+    public Command CreateStudies()
+    {
+        var officer = new OfficerCommands(terminal, json);
+        var study = new StudyCommands(terminal, json);
+        return new Command("study", "A researcher proposes a study. Each hospital's data officer decides about it.")
+        {
+            study.CreateDossier(), study.CreatePropose(), study.CreateAmend(), study.CreateRetract(), study.CreateRun(),
+            CreateList(officer), CreateShow(officer),
+            officer.CreateApprove(), officer.CreateRefuse(), officer.CreateRelease(), officer.CreateWithdraw(),
+            officer.CreateRenew(), officer.CreateClose(),
+        };
+    }
+
+    public Command CreateSubmit()
+    {
+        var command = Begin<OperatorRequest.SubmitJob>(_job, _study);
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var reply = await new Researcher(endpoint, terminal.ToProgress())
+                .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
+            terminal.Mark(reply.Mark);
+            terminal.Answer(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
+        });
+        return command;
+    }
+
+    public Command CreateRun()
+    {
+        var output = Required("--out", "DIR", "The folder for the result, its report and the hospitals' signatures.");
+        var command = new CommandWithExample("run",
+            "Signs and submits a job, waits for its end, and fetches its result. If you interrupt the command, the job "
+                + "goes on, and the same command picks it up.",
+            "fedactors job run table-1.conf --study heparin --out table-1") { _job, _study, output };
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var folder = parsed.GetValue(output)!;
+            new ResultFolder(folder).ProtectSimulation();
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var researcher = new Researcher(endpoint, terminal.ToProgress());
+            var submitted =
+                await researcher.SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
+            var job = submitted.Document.Job;
+            return await WaitAsync(job, FetchAsync());
+
+            async Task<int> FetchAsync()
+            {
+                await researcher.AwaitAsync(submitted.Document, cancellationToken);
+                return await OperatorCommands.ExportAsync(
+                    endpoint, job, folder, terminal, parsed.GetValue(json), cancellationToken);
+            }
+        });
+        return command;
+    }
+
+    /// <summary>Waits for work that the hub continues after Ctrl+C, and says so then.</summary>
+    /// <param name="name">The job, or the study with its planned jobs.</param>
+    public static async Task<T> WaitAsync<T>(string name, Task<T> work)
+    {
+        try
+        {
+            return await work;
+        }
+        catch (OperationCanceledException)
+        {
+            throw new FaultException(new Fault(CommandLineFaults.Interrupted,
+                $"The command was interrupted. '{name}' goes on at the hub.", "",
+                "Repeat the command to get the result. 'fedactors job abort' ends a job."));
+        }
+    }
+
+    /// <summary>A command with the words of the hub's palette.</summary>
+    public static CommandWithExample Begin<TRequest>(params Symbol[] symbols)
+    {
+        var known = OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest));
+        var command = new CommandWithExample(known.Name, known.Description, $"fedactors {known.Example}");
+        foreach (var argument in symbols.OfType<Argument>())
+            command.Add(argument);
+        foreach (var option in symbols.OfType<Option>())
+            command.Add(option);
+        return command;
+    }
+
+    private CommandWithExample CreateShowDataset()
+    {
+        var name = new Argument<string>("NAME") { Description = "The dataset's name." };
+        var write = Optional<string?>(
+            "--write", "FILE", "Writes the dictionary into this new file, for jobs and 'data mock'.");
+        var hospitals = Optional<string?>(
+            "--hospitals", "A,B,C", "Accepts only a dictionary that one of these hospitals has signed. Default: all.");
+        var command = Begin<OperatorRequest.ShowDataset>(name, hospitals, write);
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var request = new OperatorRequest.ShowDataset(parsed.GetValue(name)!, parsed.GetValue(hospitals));
+            if (parsed.GetValue(write) is not { } file)
+                return await OperatorCommands.RunAsync(
+                    request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
+            OutputFile.RequireNew(file);
+            var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancellationToken);
+            using (var writer = OutputFile.Create(file))
+                await writer.WriteAsync(dataset.Dictionary);
+            terminal.Notes(dataset.Differences);
+            terminal.Answer(parsed.GetValue(json), dataset.ToJson(),
+                $"The dictionary is in {file}. To make up patients: fedactors data mock {file} --out made-up.csv");
+            return (int)ExitCode.Done;
+        });
+        return command;
+    }
+
+    private CommandWithExample CreateList(OfficerCommands officer)
+    {
+        var command = Begin<OperatorRequest.ListStudies>(_config);
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            if (parsed.GetValue(_config) is { } config)
+            {
+                officer.List(config, parsed.GetValue(json));
+                return (int)ExitCode.Done;
+            }
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var request = new OperatorRequest.ListStudies();
+            return await OperatorCommands.RunAsync(
+                request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
+        });
+        return command;
+    }
+
+    private CommandWithExample CreateShow(OfficerCommands officer)
+    {
+        var name = new Argument<string>("NAME") { Description = "The study's name." };
+        var job = Optional<string?>("--job", "NAME", "With --config: shows this job, and its result.");
+        var command = Begin<OperatorRequest.ShowStudy>(name, _config, job);
+        command.Description += " With --config: the page for the data officer.";
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            if (parsed.GetValue(_config) is { } config)
+            {
+                officer.Show(config, parsed.GetValue(name)!, parsed.GetValue(job), parsed.GetValue(json));
+                return (int)ExitCode.Done;
+            }
+            if (parsed.GetValue(job) is not null)
+                throw new FaultException(new Fault(InputFaults.Usage, "--job needs --config.", "command line",
+                    "At the hub, use 'job show'."));
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var request = new OperatorRequest.ShowStudy(parsed.GetValue(name)!);
+            return await OperatorCommands.RunAsync(
+                request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
+        });
+        return command;
+    }
+}

@@ -1,0 +1,46 @@
+using System.CommandLine;
+using FedActors.Client.Results;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Researchers;
+
+/// <summary><c>fedactors result verify</c>: checks an exported result without a hub.</summary>
+internal static class ResultCommands
+{
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("result", "Checks exported results.") { Verify(terminal, json) };
+
+    private static CommandWithExample Verify(Terminal terminal, Option<bool> json)
+    {
+        var folder = new Argument<string>("DIR") { Description = "The folder of an exported result." };
+        var fingerprint = Required("--fingerprint", "HEX",
+            "The federation's fingerprint. Take it from the federation's office, not from the folder.");
+        var missingSigners = Switch(VerifiedResult.AcceptMissingSigners,
+            "Accepts a result that some of its hospitals have not signed. One of them may have computed another.");
+        var command = new CommandWithExample(
+            "verify",
+            "Shows who asked for a result, and which hospitals computed it. Needs no network. Exit code 6: a file was "
+                + "changed, or not all hospitals of the result confirm it.",
+            "fedactors result verify out/heparin --fingerprint $FINGERPRINT")
+        {
+            folder, fingerprint, missingSigners,
+        };
+        command.SetAction(parsed =>
+        {
+            var federation = ReadFingerprint(parsed.GetValue(fingerprint)!);
+            var path = parsed.GetValue(folder)!;
+            var verified = VerifiedResult.Check(path, federation);
+            if (!parsed.GetValue(missingSigners))
+                verified.RequireAllSigners(path);
+            terminal.Answer(parsed.GetValue(json), verified.ToDocument(), string.Join('\n', verified.Describe()));
+        });
+        return command;
+    }
+
+    private static Digest ReadFingerprint(string text) => Digest.TryParse(text, out var fingerprint)
+        ? fingerprint
+        : throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a fingerprint.", "--fingerprint",
+            "Write the 64 hex digits that the federation's office gave you."));
+}

@@ -1,0 +1,132 @@
+using System.CommandLine;
+using FedActors.Cli.Commands.Operators;
+using FedActors.Cli.Commands.Options;
+using FedActors.Cli.Output;
+using FedActors.Client.Documents;
+using FedActors.Client.Files;
+using FedActors.Client.Signing;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Commands;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Researchers;
+
+/// <summary>The commands with which a researcher changes, runs and documents a whole study.</summary>
+internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
+{
+    private readonly Argument<string> _name = new("NAME") { Description = "The study's name." };
+
+    private readonly Argument<string> _file = new("STUDY.conf")
+    {
+        Description = "The study's HOCON file. See hocon/study.conf.",
+    };
+
+    public Command CreatePropose() => Send(
+        ResearcherCommands.Begin<OperatorRequest.ProposeStudy>(_file),
+        (researcher, parsed, _) => Task.FromResult(researcher.SignStudy(parsed.GetValue(_file)!)));
+
+    public Command CreateAmend()
+    {
+        var reason = Required("--reason", "TEXT", "Why the study changes. The data officers read it.");
+        var command = new CommandWithExample("amend",
+            "Signs a changed study as its next version. Each data officer sees the reason and the difference. A "
+                + "version that only removes something needs no decision.",
+            "fedactors study amend study.conf --reason 'A reviewer asks for blood pressure.'") { _file, reason };
+        return Send(command, (researcher, parsed, cancellationToken) =>
+            researcher.SignAmendmentAsync(parsed.GetValue(_file)!, parsed.GetValue(reason)!, cancellationToken));
+    }
+
+    public Command CreateRetract()
+    {
+        var command = new CommandWithExample("retract",
+            "Ends your study for good. Its jobs stop, and the hospitals delete their snapshots. You can still export "
+                + "its results.",
+            "fedactors study retract heparin") { _name };
+        return Send(
+            command, (researcher, parsed, cancellationToken) =>
+                researcher.SignRetractionAsync(parsed.GetValue(_name)!, cancellationToken));
+    }
+
+    public Command CreateRun()
+    {
+        var output = Required("--out", "DIR", "Gets one folder for each job.");
+        var command = new CommandWithExample("run",
+            "Runs all planned jobs, and fetches their results. After an interruption, the same command continues. "
+                + "After a hospital has renewed its data, it repeats the jobs without noise.",
+            "fedactors study run heparin --out results") { _name, output };
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var name = parsed.GetValue(_name)!;
+            var run = new StudyRun(endpoint, terminal.ToProgress())
+                .RunAsync(name, parsed.GetValue(output)!, cancellationToken);
+            return Report(await ResearcherCommands.WaitAsync(name, run), terminal, parsed.GetValue(json));
+        });
+        return command;
+    }
+
+    public Command CreateDossier()
+    {
+        var output = Required("--out", "FILE.docx", "The new Word file.");
+        var dictionary = Optional<string?>("--dictionary", "FILE",
+            "Default: the dictionary of the planned jobs, or else dictionary.conf beside the study.");
+        var command = new CommandWithExample("dossier",
+            "Writes the facts that a data protection impact assessment and a record of processing need. It needs no "
+                + "node.",
+            "fedactors study dossier study.conf --out dossier.docx") { _file, output, dictionary };
+        command.SetAction(parsed =>
+        {
+            var file = parsed.GetValue(output)!;
+            OutputFile.RequireNew(file);
+            StudyDossier.Write(parsed.GetValue(_file)!, parsed.GetValue(dictionary), file);
+            terminal.Answer(parsed.GetValue(json), new { File = file },
+                $"The dossier is in {file}. Search it for \"to be completed\".");
+        });
+        return command;
+    }
+
+    /// <summary>Prints one line for each job of a study.</summary>
+    /// <exception cref="FaultException">The faults of the jobs that have no result.</exception>
+    public static int Report(List<PlannedOutcome> outcomes, Terminal terminal, bool isJson)
+    {
+        terminal.Warn(
+            outcomes.SelectMany(one => (one.Result?.Warnings ?? []).Select(warning => $"{one.Job}: {warning}")));
+        var jobs = outcomes.Select(one => new
+        {
+            one.Job,
+            Stage = one.Fault is null ? "done" : "failed",
+            Folder = one.Fault is null ? one.Folder : null,
+            one.Fault?.Code,
+        }).ToList();
+        if (!isJson || outcomes.TrueForAll(one => one.Fault is null))
+            terminal.Answer(isJson, new { Jobs = jobs },
+                TerminalTable.Of(["JOB", "STAGE", "RESULT"],
+                    jobs.Select(string[] (job) => [job.Job, job.Stage, job.Folder ?? job.Code!])));
+        RequireResults(outcomes);
+        return (int)ExitCode.Done;
+    }
+
+    private static void RequireResults(List<PlannedOutcome> outcomes)
+    {
+        var faults = outcomes.Where(one => one.Fault is not null)
+            .Select(one => one.Fault! with { Where = $"job {one.Job}: {one.Fault!.Where}".TrimEnd(':', ' ') }).ToList();
+        if (faults.Count > 0)
+            throw new FaultException(faults);
+    }
+
+    private CommandWithExample Send(
+        CommandWithExample command,
+        Func<Researcher, ParseResult, CancellationToken, Task<OperatorRequest.ProposeStudy>> sign)
+    {
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            var request = await sign(new Researcher(endpoint, terminal.ToProgress()), parsed, cancellationToken);
+            return await OperatorCommands.RunAsync(
+                request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
+        });
+        return command;
+    }
+}

@@ -1,0 +1,148 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Cli.Commands.Researchers;
+using FedActors.Cli.Output;
+using FedActors.Client.JobFiles;
+using FedActors.Protocol.Faults;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
+using FedActors.Simulation.Sweeps;
+using FedActors.Statistics.Evaluation.Measures;
+using Spectre.Console;
+using static FedActors.CommandLine.CommandOptions;
+
+namespace FedActors.Cli.Commands.Simulations;
+
+/// <summary><c>fedactors simulate</c>.</summary>
+internal static class SimulateCommand
+{
+    public static Command Create(Terminal terminal, Simulate simulate, Option<bool> json)
+    {
+        var job = new Argument<string>("JOB.conf")
+        {
+            Description = "The job's HOCON file. Or a study file: each planned job then gets a folder of its own.",
+        };
+        var study = Optional<string?>("--study", "STUDY.conf", "Gives the job this study's variables and populations.");
+        var data = DataFolder();
+        var output = Optional<string?>("--out", "DIR", "The folder for results. Default: out/<job name>.");
+        var seed = Optional<long?>("--seed", "N", "Seed of the random choice of hospitals, batches and first weights.");
+        var rounds = Optional<long?>("--rounds", "N", "Number of training rounds.");
+        var set = SetKey();
+        var fresh = Switch("--fresh", "Start over: replace an earlier run, and start new privacy ledgers.");
+        var only = Switch("--no-comparison",
+            "Train only the federated model, and no models of single hospitals or of pooled data.");
+        var folds = Optional<int?>("--folds", "K",
+            "Cross-validation: divides the patients of each hospital into K parts. Each part tests once.");
+        var repeat = Optional<int?>("--repeat", "N",
+            "Repeats the job with N seeds. Each seed also draws other test patients.");
+        var sweep = Optional<string[]>("--sweep", "path=a,b,c",
+            "Runs the job once for each value of a key, and prints one table. The option may be repeated.");
+        var unseen = Switch(UnseenHospitals.Option,
+            "Also trains without each hospital in turn, and tests that model on all patients of that hospital.");
+        var command = new CommandWithExample(
+            "simulate",
+            "Runs a job on simulated hospitals. After a training, compares the federated model with a model of each "
+                + "hospital alone and a model of all data pooled.",
+            "fedactors simulate samples/breast-tumour/job.conf --rounds 20 --set job.training.learning-rate=0.3")
+        {
+            job, study, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep, unseen,
+        };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var options = new SimulationOptions(
+                parsed.GetValue(job)!,
+                parsed.GetValue(data),
+                parsed.GetValue(output),
+                Overrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds)),
+                parsed.GetValue(fresh))
+            {
+                Compares = !parsed.GetValue(only),
+                LeavesHospitalsOut = parsed.GetValue(unseen),
+                Study = parsed.GetValue(study) is { } vocabulary ? StudyFile.ReadWithoutJobs(vocabulary) : null,
+            };
+            var isJson = parsed.GetValue(json);
+            var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
+            if (StudyFile.ListJobFiles(options.JobFile) is not null)
+            {
+                if (!runs.IsSingleRun || options.Study is not null || options.LeavesHospitalsOut)
+                    throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
+                        "command line", $"Leave out --folds, --repeat, --sweep, --study and {unseen.Name}."));
+                var outcomes = await StudySimulation.RunAsync(options, RunAsync, terminal.ToProgress());
+                return StudyCommands.Report(outcomes, terminal, isJson);
+            }
+            if (!runs.IsSingleRun)
+            {
+                var result = await runs.RunAsync(
+                    options, one => RunAsync(one.OpenFile(), one), terminal.ProgressText.WriteLine);
+                terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
+                return (int)result.ExitCode;
+            }
+            Show(await RunAsync(options.OpenFile(), options), terminal, isJson);
+            return (int)ExitCode.Done;
+
+            Task<RunOutcome> RunAsync(JobFile read, SimulationOptions run) =>
+                RoundProgress.WatchAsync(terminal, observer => simulate(read, run, observer, cancellationToken));
+        });
+        return command;
+    }
+
+    /// <summary>The job file's keys that <c>--set</c>, <c>--seed</c> and <c>--rounds</c> replace.</summary>
+    internal static ImmutableArray<KeyValuePair<string, string>> Overrides(
+        IEnumerable<string> set, long? seed, long? rounds)
+    {
+        var faults = new List<Fault>();
+        var overrides = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
+        foreach (var text in set)
+        {
+            var equals = text.IndexOf('=', StringComparison.Ordinal);
+            if (equals > 0)
+                overrides.Add(new(text[..equals].Trim(), text[(equals + 1)..].Trim()));
+            else
+                faults.Add(new Fault(InputFaults.Usage, $"'--set {text}' is not path=value.",
+                    "command line", "Write, for example, --set job.training.l2=0.5."));
+        }
+        if (seed is not null)
+            overrides.Add(new("job.seed", seed.Value.ToString(CultureInfo.InvariantCulture)));
+        if (rounds is not null)
+            overrides.Add(new("job.training.rounds", rounds.Value.ToString(CultureInfo.InvariantCulture)));
+        return faults.Count == 0 ? overrides.ToImmutable() : throw new FaultException(faults);
+    }
+
+    private static void Show(RunOutcome outcome, Terminal terminal, bool isJson)
+    {
+        terminal.Answer(isJson, ToDocument(outcome), () => Print(terminal.Output, outcome));
+
+        // A training has shown these with its rounds.
+        if (outcome.Comparison is not null)
+            return;
+        if (outcome.DefaultAccess is { } access)
+            terminal.Notes([access]);
+        terminal.Notes(outcome.Notes);
+        terminal.Warn(outcome.Result.Warnings);
+    }
+
+    private static void Print(IAnsiConsole console, RunOutcome outcome)
+    {
+        if (outcome.Comparison is { } comparison)
+            ComparisonText.Print(console, comparison);
+        else
+            ResultTablePrinter.Print(console, outcome.Result);
+        console.WriteLine($"Report: {outcome.Report}");
+    }
+
+    // For a training, the content of summary.json, followed by facts about this call.
+    private static JsonNode ToDocument(RunOutcome outcome)
+    {
+        if (outcome.Comparison is not { } run)
+            return outcome.Result.Description ?? JsonSerializer.SerializeToNode(outcome.Result, MetricsJson.Indented)!;
+        var document = JsonSerializer.SerializeToNode(run.Summary, MetricsJson.Indented)!;
+        document["out"] = outcome.OutDirectory;
+        document["alreadyFinished"] = run.AlreadyFinished;
+        document["resumedAfterRound"] = run.ResumedAfterRound;
+        document["warning"] = run.Warning?.ToString();
+        return document;
+    }
+}

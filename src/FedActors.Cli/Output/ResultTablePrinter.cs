@@ -1,0 +1,70 @@
+using FedActors.Core.Results;
+using FedActors.Protocol.Text;
+using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
+using Spectre.Console;
+
+namespace FedActors.Cli.Output;
+
+/// <summary>Prints the tables of a result.</summary>
+internal static class ResultTablePrinter
+{
+    /// <inheritdoc cref="PrintTables(IAnsiConsole, JobResult, bool)" path="/param"/>
+    public static void Print(IAnsiConsole console, JobResult result, bool explains = false)
+    {
+        console.WriteLine(CountPatients(result));
+        if (result.Formula is { } formula)
+            console.WriteLine(UntrustedText.Safe(formula));
+        foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
+            console.WriteLine(UntrustedText.Safe($"Left out: {result.WriteCount(patients)} ({reason})"));
+        PrintDropped(console, result);
+        PrintTables(console, result, explains);
+        if (result.Privacy.Epsilon is { } epsilon)
+            console.WriteLine(
+                $"All figures contain noise, for epsilon {ResultText.Bound(epsilon)}. The intervals include it.");
+    }
+
+    /// <summary>Prints nothing for a result without differential privacy.</summary>
+    public static void PrintDropped(IAnsiConsole console, JobResult result)
+    {
+        if (result.Patients?.Dropped is not null)
+            console.WriteLine($"Selected, but dropped: {result.WriteDropped()} patients (a count with noise).");
+    }
+
+    /// <param name="explains">Whether to say how to read each table, as the report does.</param>
+    public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false)
+    {
+        PrintTables(console, PaperTables.List(result), explains);
+        if (result.SmallCounts.Minimum > 1 && !(explains && result.Description is not null))
+            console.WriteLine(result.SmallCounts.Explanation);
+    }
+
+    /// <inheritdoc cref="PrintTables(IAnsiConsole, JobResult, bool)" path="/param"/>
+    public static void PrintTables(IAnsiConsole console, IEnumerable<TextTable> tables, bool explains)
+    {
+        foreach (var table in tables.Where(table => !table.Rows.IsEmpty))
+        {
+            var printed = new Table().Border(TableBorder.Simple);
+            foreach (var head in table.Head)
+                printed.AddColumn(new Spectre.Console.TableColumn(new Text(UntrustedText.Safe(head))));
+            foreach (var row in table.Rows)
+                printed.AddRow(row.Select(cell => new Text(UntrustedText.Safe(cell))));
+            console.WriteLine();
+            console.WriteLine(table.Title);
+            console.Write(printed);
+            if (explains && table.Note.Length > 0)
+                console.WriteLine(UntrustedText.Safe(table.Note));
+        }
+    }
+
+    private static string CountPatients(JobResult result)
+    {
+        var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
+        if (result.Description is null)
+            return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}";
+        var shown = PublishedStatistics.Read(result);
+        var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
+        return $"{shown.Patients:#,0} patients{records} of {hospitals}";
+    }
+}

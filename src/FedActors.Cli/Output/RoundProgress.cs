@@ -1,0 +1,220 @@
+using System.Globalization;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Wording;
+using FedActors.Simulation.Runs;
+using FedActors.Statistics.Evaluation.Measures;
+using Spectre.Console;
+
+namespace FedActors.Cli.Output;
+
+/// <summary>
+/// Shows the rounds of a run when they are committed. A terminal gets a live table. A file or a pipe gets a line for
+/// some rounds only: see <see cref="IsWorthALine"/>. All rounds are in <c>rounds.jsonl</c>.
+/// </summary>
+internal sealed class RoundProgress : IRunObserver
+{
+    private const int RowsShown = 12;
+    private const int NotesShown = 3;
+    private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromMilliseconds(80);
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly Terminal _terminal;
+    private readonly LiveDisplayContext? _live;
+    private readonly Queue<string[]> _rows = new();
+    private readonly Queue<string> _notes = new();
+    private string _title = "";
+    private string _figure = "AUROC";
+    private long _started;
+    private long _refreshed;
+    private long _printed;
+    private string? _unprinted;                                                 // the newest round, if it got no line
+    private int _closed;
+    private bool _isOpenEnded;
+
+    private RoundProgress(Terminal terminal, LiveDisplayContext? live)
+    {
+        _terminal = terminal;
+        _live = live;
+        _started = _refreshed = _printed = terminal.Clock.GetTimestamp();
+    }
+
+    /// <summary>Runs <paramref name="run"/> and shows its progress.</summary>
+    public static async Task<RunOutcome> WatchAsync(Terminal terminal, Func<IRunObserver, Task<RunOutcome>> run)
+    {
+        if (!terminal.IsLive)
+            return await new RoundProgress(terminal, null).FollowAsync(run);
+        var display = terminal.Progress.Live(new Text(""));
+        return await display.StartAsync(live => new RoundProgress(terminal, live).FollowAsync(run));
+    }
+
+    public void Started(RunHeader header)
+    {
+        lock (_gate)
+        {
+            _started = _terminal.Clock.GetTimestamp();
+            _figure = header.Figure;
+            _isOpenEnded = header.OpenEnd is not null;
+            _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
+                + (header.OpenEnd ?? ResultText.Plural(header.Rounds, "round"));
+            if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
+                _title += $", continuing after round {header.CommittedRounds:#,0}";
+            if (_live is null)
+                _terminal.ProgressText.WriteLine(_title);
+            else
+                Refresh(last: false);
+        }
+    }
+
+    public void RoundClosed(RoundLine line, int totalRounds)
+    {
+        lock (_gate)
+        {
+            _closed++;
+            var round = _isOpenEnded ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
+            var epsilon = line.Epsilon > 0 ? ResultText.Bound(line.Epsilon) : "none";
+            var sent = ResultText.Bytes(line.BytesUp + line.BytesDown);
+            var left = _isOpenEnded ? "" : ResultText.Duration(TimeLeft(totalRounds - line.Round));
+            if (_live is null)
+            {
+                var figure = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
+                _unprinted = string.Create(CultureInfo.InvariantCulture,
+                    $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; {Loss(line)}"
+                    + $"{figure}epsilon {epsilon}, sent {sent}"
+                    + $"{(_isOpenEnded ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}");
+                if (IsWorthALine(line, totalRounds))
+                    PrintNewestRound();
+                return;
+            }
+            _rows.Enqueue(
+            [
+                round, $"{line.Included.Length:#,0}", Out(line), ResultText.Number(line.Loss),
+                _figure.Length == 0 ? "" : ResultText.Number(line.Main),
+                line.ByHospitals is { } figures ? DescribeMain(figures) : "", epsilon, sent, left,
+            ]);
+            if (_rows.Count > RowsShown)
+                _rows.Dequeue();
+            Refresh(last: false);
+        }
+    }
+
+    public void Note(string text)
+    {
+        lock (_gate)
+        {
+            if (_live is null)
+            {
+                PrintNewestRound();
+                _terminal.ProgressText.WriteLine($"note: {text}");
+                return;
+            }
+            _notes.Enqueue(text);
+            if (_notes.Count > NotesShown)
+                _notes.Dequeue();
+            Refresh(last: false);
+        }
+    }
+
+    private async Task<RunOutcome> FollowAsync(Func<IRunObserver, Task<RunOutcome>> run)
+    {
+        try
+        {
+            return await run(this);
+        }
+        finally
+        {
+            // An exact fit, or a run that fails, ends before the planned last round.
+            PrintNewestRound();
+            Refresh(last: true);
+        }
+    }
+
+    private bool IsWorthALine(RoundLine line, int totalRounds)
+    {
+        var isFirstOrLast = _closed == 1 || line.Round == totalRounds;
+        var hasProblem = !line.Dropped.IsEmpty || line.Failed > 0 || line.Shortened > 0;
+        var isOverdue = _terminal.Clock.GetElapsedTime(_printed) >= MaxSilence;
+        return isFirstOrLast || hasProblem || isOverdue || IsMilestone(line.Round);
+    }
+
+    // 1, 2, 5, 10, 20, 30, ..., 100, 200, 300, ... A model changes most in its first rounds.
+    private static bool IsMilestone(int round)
+    {
+        if (round < 10)
+            return round is 1 or 2 or 5;
+        while (round % 10 == 0)
+            round /= 10;
+        return round < 10;
+    }
+
+    private void PrintNewestRound()
+    {
+        lock (_gate)
+        {
+            if (_unprinted is null)
+                return;
+            _terminal.ProgressText.WriteLine(_unprinted);
+            _unprinted = null;
+            _printed = _terminal.Clock.GetTimestamp();
+        }
+    }
+
+    private TimeSpan TimeLeft(int rounds) => _terminal.Clock.GetElapsedTime(_started) / _closed * rounds;
+
+    // A round may take only a millisecond. Drawing every one would slow the terminal down.
+    private void Refresh(bool last)
+    {
+        lock (_gate)
+        {
+            if (_live is null || _title.Length == 0 && _notes.Count == 0)
+                return;
+            if (!last && _terminal.Clock.GetElapsedTime(_refreshed) < BetweenRefreshes)
+                return;
+            _refreshed = _terminal.Clock.GetTimestamp();
+            var table = new Table().Border(TableBorder.Simple).Title(new TableTitle(Markup.Escape(_title)));
+            string[] columns =
+                ["Round", "In", "Out", "Loss", _figure, "Before, by hospitals", "Epsilon", "Sent", "Time left"];
+            foreach (var column in columns)
+                table.AddColumn(new TableColumn(column) { Alignment = column == "Out" ? Justify.Left : Justify.Right });
+            foreach (var row in _rows)
+                table.AddRow(row.Select(cell => new Text(cell)));
+            _live.UpdateTarget(new Rows([table, .. _notes.Select(note => new Text($"note: {note}"))]));
+        }
+    }
+
+    private static string ByHospitals(RoundLine line) => line.ByHospitals is not { } figures
+        ? ""
+        : string.Concat(figures.ListLeading().Select(metric =>
+            $"; {MetricInfo.Of(metric).Name} measured by the hospitals for round {line.Round - 1:#,0}: "
+                + Describe(figures, metric)));
+
+    // A program's table has no column that names the metric.
+    private string DescribeMain(Metrics figures)
+    {
+        var main = figures.List()[0];
+        return _figure.Length > 0 ? Describe(figures, main) : $"{MetricInfo.Of(main).Name} {Describe(figures, main)}";
+    }
+
+    private static string Describe(Metrics figures, Metric metric)
+    {
+        var value = ResultText.Number(figures.Of(metric));
+        var ends = ResultText.Between(figures.FindInterval(metric), end => ResultText.Number(end));
+        return ends.Length > 0 ? $"{value} ({ends})" : value;
+    }
+
+    private static string Loss(RoundLine line) =>
+        double.IsFinite(line.Loss) ? $"loss {ResultText.Number(line.Loss)}, " : "";
+
+    private static string Out(RoundLine line) => line.Dropped.Length switch
+    {
+        0 => "0",
+        <= 2 => string.Join(", ", line.Dropped.Select(dropped => dropped.Hospital)),
+        _ => $"{line.Dropped[0].Hospital} and {line.Dropped.Length - 1:#,0} more",
+    };
+
+    private static string Without(RoundLine line) => line.Dropped.Length == 0
+        ? ""
+        : "; without "
+            + string.Join(", ",
+                line.Dropped.Select(dropped => $"{dropped.Hospital} ({dropped.Phase}: {dropped.Reason})"));
+}

@@ -1,0 +1,23 @@
+using FedActors.Client.Connection;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Cli.Output;
+
+/// <summary>Lets the other projects write to a terminal.</summary>
+internal static class TerminalProgress
+{
+    public static ProgressLog ToProgress(this Terminal terminal) =>
+        new(terminal.ProgressText.WriteLine, terminal.Clock);
+
+    /// <summary>How a person's commands reach the hub.</summary>
+    public static ProxyOptions ToProxy(this Terminal terminal) =>
+        ProxyOptions.OfSystem with { Intercept = terminal.Intercept };
+
+    /// <summary>Says which parts of the next answer are only the hub's word. It goes to standard error, so that scripts
+    /// can still read the answer.</summary>
+    public static void Mark(this Terminal terminal, string? mark)
+    {
+        if (mark is not null)
+            terminal.Notes([mark]);
+    }
+}

@@ -1,9 +1,0 @@
-using System.Collections.Immutable;
-using FedActors.Protocol.Identity;
-
-namespace FedActors.Client.Sealed;
-
-/// <summary>The versions of a study that a machine has seen.</summary>
-/// <param name="Newest">The number of the last one.</param>
-/// <param name="Versions">Their hashes, oldest first.</param>
-public sealed record KnownStudyVersions(int Newest, ImmutableArray<Digest> Versions);

@@ -1,0 +1,110 @@
+using FedActors.Core.Quantization;
+using FedActors.Core.Results;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Membership;
+
+namespace FedActors.Client.Verification;
+
+/// <summary>A job's outcome, after the researcher has decrypted it and checked its signatures. Anybody can encrypt to
+/// her. So only the signatures show that hospitals have computed it.</summary>
+public sealed class DecryptedResult
+{
+    private readonly SecretKey _key;
+
+    private DecryptedResult(SecretKey key, JobOutcome outcome, ResultEvidence evidence)
+    {
+        _key = key;
+        Outcome = outcome;
+        Evidence = evidence;
+    }
+
+    public JobOutcome Outcome { get; }
+
+    /// <summary>It has an unsigned answer for each hospital of the result that has not answered.</summary>
+    public ResultEvidence Evidence { get; }
+
+    /// <summary>Null if a sum has ended the job before it had a model.</summary>
+    public JobResult? Result => Outcome.Result is { } bytes ? JobResult.Parse(bytes) : null;
+
+    /// <summary>STUDY.JOB.</summary>
+    public string Job => Evidence.Claim.Job.Job.Terms.FullName;
+
+    /// <summary>Only a key of the person's own members file counts. Otherwise the hub could bring an older file, and
+    /// sign any result with the keys of revoked hospitals.</summary>
+    /// <exception cref="FaultException">FA-8213: the hub has sent something else than the job's signed outcome.
+    /// FA-8211: too few members have signed it.</exception>
+    internal static DecryptedResult Open(SealedExport export, MemberIdentity person)
+    {
+        using var reader = person.ReadReaderKey();
+        if (export.Result.Open(person.SiteKey.Public.Hash, reader) is not var (key, bytes)
+            || JobOutcome.Parse(bytes) is not { } outcome)
+            throw UnverifiedReply.Refuse("Your key does not open the result that the hub has sent.");
+
+        var members = person.Members;
+        var evidence = CollectEvidence(export, key, outcome, members);
+        if (evidence.FindInvalidSignature(members.Roster, members.ListFormerKeys) is { } forgery)
+            throw UnverifiedReply.Refuse(forgery.What);
+        if (evidence.FindLackOfSigners() is { } lack)
+            throw new FaultException(lack with { What = $"{lack.What} A revoked or replaced key does not count." });
+        return new DecryptedResult(key, outcome, evidence);
+    }
+
+    /// <summary>Names the job in full, if the person has left out its study; else null.</summary>
+    /// <param name="asked">The name that she has written.</param>
+    public string? DescribeChoice(string asked) => asked == Job ? null : $"This is the result of {Job}.";
+
+    /// <summary>The result.</summary>
+    /// <exception cref="FaultException">The fault with which a sum has ended the job.</exception>
+    public JobResult RequireResult() => Result ?? throw new FaultException(Outcome.Fault
+        ?? new Fault(JobFaults.JobNotDone, "The job has ended before it had a result.", "", "'job show' says why."));
+
+    /// <summary>Decrypts the weights of the result, and checks them against its hash.</summary>
+    /// <exception cref="FaultException">FA-8213: they are other weights.</exception>
+    internal GlobalModel OpenWeights(ByteString encrypted)
+    {
+        var result = RequireResult();
+        if (ResultPart.Model.Decrypt(_key, encrypted) is { } bytes && Digest.Of(bytes) is var hash
+            && $"{hash}" == result.WeightsSha256)
+            return GlobalModel.Unread(bytes, hash).As(result.ModelFacts!.Layout);
+        throw UnverifiedReply.Refuse("The hub has sent other weights than the hospitals have signed.");
+    }
+
+    private static ResultEvidence CollectEvidence(
+        SealedExport export, SecretKey key, JobOutcome outcome, MembersFile members)
+    {
+        var verdicts = export.Result.Verdicts.Where(verdict => CheckVerdict(verdict, export.Job, members));
+        var signed = verdicts.Select(verdict => verdict.Open(key)).OfType<ResultAnswer>().ToList();
+        var named = outcome.Result is { } result ? JobResult.Parse(result).Hospitals : [];
+        var silent = export.Study.Plan.Hospitals.Where(hospital => named.Contains($"{hospital}"))
+            .Except(signed.Select(answer => answer.Hospital))
+            .Select(hospital => ResultAnswer.WithoutSignature(hospital, ExplainSilence(hospital, members)));
+        var answers = signed.Concat(silent).OrderBy(answer => answer.Hospital);
+
+        // No signature of the result covers the snapshots.
+        var claim = outcome.Claim(export.Study, export.Job with { Snapshots = [] });
+        return new ResultEvidence(claim, [.. answers], [.. members.Bytes]);
+    }
+
+    // Returns whether the verdict counts. That of a former key does not.
+    private static bool CheckVerdict(SealedVerdict verdict, SignedJob job, MembersFile members)
+    {
+        if (verdict.HasValidSignature(members.Roster, job.Hash))
+            return true;
+        if (members.HasFormerKey(verdict.Hospital))
+            return false;
+        throw UnverifiedReply.Refuse(
+            $"The hub has sent a verdict on the result that {verdict.Hospital} has not signed.");
+    }
+
+    private static string ExplainSilence(HospitalId hospital, MembersFile members) =>
+        members.HasFormerKey(hospital)
+            ? "It was away, or the office has since revoked or replaced the key with which it signed."
+            : "It was away or has declined, or the hub withholds its answer.";
+}

@@ -1,0 +1,88 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Runtime.Api;
+
+namespace FedActors.Client.Verification;
+
+/// <summary>Handles what the hub says and nobody has signed. It may be shown, marked as the hub's word and without
+/// control characters. Nothing may be signed because of it.</summary>
+public static class UnverifiedReply
+{
+    /// <summary>Stands before a sentence of the hub.</summary>
+    public const string Lead = "The hub says: ";
+
+    /// <summary>Stands before each line with which the hub reports a job's progress.</summary>
+    public const string LineLead = "hub: ";
+
+    private static readonly JsonSerializerOptions WithoutControls =
+        new(ReplyJson.Options) { Converters = { new PlainText() } };
+
+    /// <summary>Says which parts of an answer nobody has signed.</summary>
+    /// <param name="parts">Such as "This answer".</param>
+    public static string Mark(string parts) => $"{parts} is the hub's word. No signature covers it.";
+
+    /// <summary>FA-8213, for a reply that has failed its check.</summary>
+    internal static FaultException Refuse(string what) => new(new Fault(StudyFaults.SignatureWrong, what, "",
+        "Nothing of this reply was used. Try again. If the fault stays, tell the federation's office."));
+
+    /// <summary>FA-8213, for a reply that does not fit its request.</summary>
+    internal static FaultException RefuseKind() => Refuse("The hub has answered another question.");
+
+    /// <summary>Reads a reply. No list of it holds null.</summary>
+    /// <exception cref="JsonException">The text is no such reply.</exception>
+    internal static T Parse<T>(string json)
+    {
+        var bytes = Encoding.UTF8.GetBytes(json);
+        RefuseGaps(bytes);
+        return JsonSerializer.Deserialize<T>(bytes, ReplyJson.Options) ?? throw new JsonException();
+    }
+
+    /// <summary>The same reply, in which each text is one line without control characters. A signed part stays as it
+    /// is.</summary>
+    internal static HubReply RemoveControls(HubReply reply) =>
+        (HubReply)reply.ToJson().Deserialize(reply.GetType(), WithoutControls)!;
+
+    /// <param name="isMarked">False on the hub's own machine.</param>
+    internal static FailureReply Quote(FailureReply failure, bool isMarked)
+    {
+        var faults = failure.Error.Faults.Select(fault => Quote(fault, isMarked));
+        return new FailureReply(failure.Error with { Faults = [.. faults] });
+    }
+
+    /// <inheritdoc cref="Quote(FailureReply, bool)"/>
+    internal static FailureReply.Reason Quote(FailureReply.Reason fault, bool isMarked) => fault with
+    {
+        What = (isMarked ? Lead : "") + UntrustedText.RemoveControls(fault.What),
+        Where = UntrustedText.RemoveControls(fault.Where),
+        Fix = (isMarked ? Lead : "") + UntrustedText.RemoveControls(fault.Fix),
+    };
+
+    // The serializer checks the properties of a record for null, but not the items of a list.
+    private static void RefuseGaps(byte[] json)
+    {
+        var reader = new Utf8JsonReader(json);
+        var isValueOfKey = false;
+        while (reader.Read())
+        {
+            if (reader.TokenType == JsonTokenType.Null && !isValueOfKey)
+                throw new JsonException("A list holds null.");
+            isValueOfKey = reader.TokenType == JsonTokenType.PropertyName;
+        }
+    }
+
+    private sealed class PlainText : JsonConverter<string>
+    {
+        public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            UntrustedText.RemoveControls(reader.GetString()!);
+
+        public override string ReadAsPropertyName(
+            ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            Read(ref reader, typeToConvert, options);
+
+        public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value);
+    }
+}

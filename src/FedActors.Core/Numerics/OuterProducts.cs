@@ -1,0 +1,166 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
+
+namespace FedActors.Core.Numerics;
+
+/// <summary>Sums of x xᵀ. A matrix is its upper triangle, row after row.</summary>
+public static class OuterProducts
+{
+    // So many rows share one pass over the matrix.
+    private const int RowsAtOnce = 4;
+
+    /// <summary>Adds weight × x xᵀ to an upper triangle, or to a diagonal.</summary>
+    public static void Add(ReadOnlySpan<double> x, double weight, Span<double> matrix)
+    {
+        if (matrix.Length == x.Length)
+        {
+            for (var k = 0; k < x.Length; k++)
+                matrix[k] += weight * x[k] * x[k];
+            return;
+        }
+        for (var k = 0; k < x.Length; k++)
+        {
+            if (x[k] == 0)
+                continue;
+            var into = matrix.Slice(PackedSymmetricMatrix.RowStart(x.Length, k), x.Length - k);
+            AddMultiple(x[k..], weight * x[k], into);
+        }
+    }
+
+    /// <summary>Gives the same bits as <see cref="Add"/> for one row after the other, but is faster.</summary>
+    /// <param name="rows">Row after row.</param>
+    /// <param name="weights">One for each row.</param>
+    public static void AddRows(ReadOnlySpan<double> rows, ReadOnlySpan<double> weights, Span<double> matrix)
+    {
+        var order = weights.IsEmpty ? 0 : rows.Length / weights.Length;
+        var row = 0;
+        for (; row + RowsAtOnce <= weights.Length && matrix.Length != order; row += RowsAtOnce)
+            AddFour(rows.Slice(row * order, RowsAtOnce * order), weights.Slice(row, RowsAtOnce), matrix);
+        for (; row < weights.Length; row++)
+            Add(rows.Slice(row * order, order), weights[row], matrix);
+    }
+
+    /// <param name="vectors">Each has the length <paramref name="order"/>.</param>
+    public static double[] Sum(IEnumerable<double[]> vectors, int order)
+    {
+        var matrix = new double[PackedSymmetricMatrix.Length(order)];
+        foreach (var vector in vectors)
+            Add(vector, 1, matrix);
+        return matrix;
+    }
+
+    /// <summary>The product of a symmetric matrix and a vector.</summary>
+    public static double[] Multiply(double[] matrix, double[] vector)
+    {
+        var product = new double[vector.Length];
+        for (var i = 0; i < vector.Length; i++)
+        {
+            for (var j = 0; j < vector.Length; j++)
+                product[i] += matrix[PackedSymmetricMatrix.Locate(vector.Length, i, j)] * vector[j];
+        }
+        return product;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static void AddFour(ReadOnlySpan<double> rows, ReadOnlySpan<double> weights, Span<double> matrix)
+    {
+        var order = rows.Length / RowsAtOnce;
+        for (var k = 0; k < order; k++)
+        {
+            var into = matrix[..(order - k)];
+            matrix = matrix[into.Length..];
+            var four = new FourRows(rows[k..], order, weights);
+            if (four.HasNoZero)
+            {
+                four.AddTo(into);
+                continue;
+            }
+            for (var row = 0; row < RowsAtOnce; row++)
+            {
+                var x = rows.Slice(row * order + k, into.Length);
+                if (x[0] != 0)
+                    AddMultiple(x, weights[row] * x[0], into);
+            }
+        }
+    }
+
+    // The same bits as TensorPrimitives.FusedMultiplyAdd, whose checks take longer than these short rows.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void AddMultiple(ReadOnlySpan<double> x, double factor, Span<double> into)
+    {
+        var factors = Vector256.Create(factor);
+        var k = 0;
+        for (; k + Vector256<double>.Count <= x.Length; k += Vector256<double>.Count)
+        {
+            var sums = Vector256.Create<double>(into[k..]);
+            Vector256.FusedMultiplyAdd(Vector256.Create(x[k..]), factors, sums).CopyTo(into[k..]);
+        }
+        for (; k < x.Length; k++)
+            into[k] = Math.FusedMultiplyAdd(x[k], factor, into[k]);
+    }
+
+    // Four rows from one column on. Each is multiplied by its weight and its first number.
+    private readonly ref struct FourRows
+    {
+        private readonly ReadOnlySpan<double> _rows;
+        private readonly int _stride;
+        private readonly Vector256<double> _first, _second, _third, _fourth;
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public FourRows(ReadOnlySpan<double> rows, int stride, ReadOnlySpan<double> weights)
+        {
+            _rows = rows;
+            _stride = stride;
+            _first = Vector256.Create(weights[0] * rows[0]);
+            _second = Vector256.Create(weights[1] * rows[stride]);
+            _third = Vector256.Create(weights[2] * rows[2 * stride]);
+            _fourth = Vector256.Create(weights[3] * rows[3 * stride]);
+            HasNoZero = rows[0] != 0 && rows[stride] != 0 && rows[2 * stride] != 0 && rows[3 * stride] != 0;
+        }
+
+        public bool HasNoZero { get; }
+
+        // Each sum is loaded and stored once, and gets the terms of the rows in their order.
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public void AddTo(Span<double> sums)
+        {
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(3 * _stride + sums.Length, _rows.Length);
+            var lastAt = sums.Length - Vector256<double>.Count;
+            if (lastAt < 0)
+            {
+                for (var k = 0; k < sums.Length; k++)
+                    sums[k] = AddOne(k, sums[k]);
+                return;
+            }
+            // The last vector can overlap the one before. Both start from the old sums, so they agree.
+            var last = AddVector(lastAt, Load(sums, lastAt));
+            for (var k = 0; k < lastAt; k += Vector256<double>.Count)
+                AddVector(k, Load(sums, k)).StoreUnsafe(ref sums[k]);
+            last.StoreUnsafe(ref sums[lastAt]);
+        }
+
+        // AddTo has checked that four numbers follow.
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private static Vector256<double> Load(ReadOnlySpan<double> numbers, int at) =>
+            Vector256.LoadUnsafe(in MemoryMarshal.GetReference(numbers), (nuint)at);
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private Vector256<double> AddVector(int at, Vector256<double> sums)
+        {
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, at), _first, sums);
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, _stride + at), _second, sums);
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, 2 * _stride + at), _third, sums);
+            return Vector256.FusedMultiplyAdd(Load(_rows, 3 * _stride + at), _fourth, sums);
+        }
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private double AddOne(int at, double sum)
+        {
+            sum = Math.FusedMultiplyAdd(_rows[at], _first[0], sum);
+            sum = Math.FusedMultiplyAdd(_rows[_stride + at], _second[0], sum);
+            sum = Math.FusedMultiplyAdd(_rows[2 * _stride + at], _third[0], sum);
+            return Math.FusedMultiplyAdd(_rows[3 * _stride + at], _fourth[0], sum);
+        }
+    }
+}

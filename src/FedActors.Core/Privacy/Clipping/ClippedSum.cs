@@ -1,0 +1,93 @@
+//  Per-patient clipping: the enforcement point of differential privacy
+//      For each patient: compute her vector, catch any failure, clip the vector, and add it. So the clipping norm is
+//      the L2 sensitivity of the sum. QuantizationGrid accepts no other sum, and no other code reads or changes this
+//      one.
+//  Dropped:  the last coordinate counts selected patients without a usable vector. Each adds the clipping norm to
+//            that coordinate, and nothing to the others.
+//  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1.
+//  Proof:    ClippedSum.md
+
+namespace FedActors.Core.Privacy.Clipping;
+
+/// <summary>A sum of per-patient vectors, such as gradients, each clipped to the same L2 norm. It is the input of the
+/// Gaussian mechanism, and is not yet differentially private.</summary>
+public sealed class ClippedSum
+{
+    private readonly double[] _values;
+
+    internal ClippedSum(double[] values, double bound)
+    {
+        _values = values;
+        Bound = bound;
+    }
+
+    /// <summary>The L2 sensitivity: one patient changes the sum by at most this norm.</summary>
+    public double Bound { get; }
+
+    /// <summary>The first failure of a patient's vector; null if there was none. Only the hospital's own log may
+    /// record its type and where it was thrown.</summary>
+    public Exception? FirstFailure { get; private set; }
+
+    internal ReadOnlySpan<double> Values => _values;
+
+    /// <summary>Clips and adds the vectors of the sampled patients. Drops a vector that fails or is not finite.
+    /// </summary>
+    /// <param name="drawn">The indices of the sampled patients, strictly ascending; may be empty.</param>
+    /// <param name="length">The dimension of a vector. The sum has one more, for the dropped patients.</param>
+    /// <param name="clip">The clipping norm: above 0 and finite, in the units of the vectors.</param>
+    /// <exception cref="ArgumentException">A patient would count twice.</exception>
+    /// <exception cref="IncidentException">A failure concerns more than one patient.</exception>
+    public static async ValueTask<ClippedSum> AddAsync(
+        IPatientVectors patients, ReadOnlyMemory<int> drawn, int length, double clip,
+        CancellationToken cancellationToken)
+    {
+        RequireAscending(drawn.Span);
+        patients.Expect(drawn);
+        var sum = new ClippedSum(new double[length + 1], clip);
+        var vector = new double[length];
+        for (var i = 0; i < drawn.Length; i++)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var patient = drawn.Span[i];
+            Array.Clear(vector);
+            try
+            {
+                await patients.WriteAsync(patient, vector, cancellationToken);
+            }
+            catch (Exception e) when (ConcernsOnePatient(e))
+            {
+                sum.FirstFailure ??= e;
+                Array.Fill(vector, double.NaN);
+            }
+            sum.Add(vector, patients.GetStatus(patient));
+        }
+        cancellationToken.ThrowIfCancellationRequested();
+        return sum;
+    }
+
+    // An unused vector gets the weight 0, so that timing does not reveal whether a patient was used.
+    private void Add(Span<double> vector, PatientStatus status)
+    {
+        var isUsed = status == PatientStatus.Used;
+        var isFinite = NormClipping.AddClipped(vector, Bound, _values.AsSpan(..^1), isUsed);
+        if (isUsed && !isFinite)
+        {
+            FirstFailure ??= new NotFiniteNumberException();
+            status = PatientStatus.Dropped;
+        }
+        _values[^1] += status == PatientStatus.Dropped ? Bound : 0;
+    }
+
+    // Running out of memory can depend on other patients.
+    private static bool ConcernsOnePatient(Exception failure) =>
+        failure is not (IncidentException or OutOfMemoryException);
+
+    private static void RequireAscending(ReadOnlySpan<int> drawn)
+    {
+        for (var i = 1; i < drawn.Length; i++)
+        {
+            if (drawn[i] <= drawn[i - 1])
+                throw new ArgumentException("The patients of a sum must be strictly ascending.", nameof(drawn));
+        }
+    }
+}

@@ -1,0 +1,36 @@
+namespace FedActors.Core.Privacy.Clipping;
+
+/// <summary>The patients that a noisy sum reads. Within a job, each patient is in exactly one set. So a sum over
+/// one set costs the other one nothing (parallel composition). See PrivacyLedger.md.</summary>
+[Flags]
+public enum PatientSets
+{
+    /// <summary>Those who train a model. In any other job, these are all patients.</summary>
+    Training = 1,
+
+    /// <summary>Those who test a model.</summary>
+    HeldOut = 2,
+
+    /// <summary>Both sets.</summary>
+    All = Training | HeldOut,
+}
+
+/// <summary>The parts of a job's budget that each set of patients has spent.</summary>
+public readonly record struct BudgetBySet(long Training, long HeldOut)
+{
+    /// <summary>The total of the dearest of these sets.</summary>
+    public long CountMax(PatientSets sets) => sets switch
+    {
+        PatientSets.Training => Training,
+        PatientSets.HeldOut => HeldOut,
+        _ => Math.Max(Training, HeldOut),
+    };
+
+    /// <summary>The totals after a sum that reads these sets.</summary>
+    public BudgetBySet Add(PatientSets sets, long parts) => sets switch
+    {
+        PatientSets.Training => this with { Training = Training + parts },
+        PatientSets.HeldOut => this with { HeldOut = HeldOut + parts },
+        _ => new BudgetBySet(Training + parts, HeldOut + parts),
+    };
+}

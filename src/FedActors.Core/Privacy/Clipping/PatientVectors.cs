@@ -1,0 +1,19 @@
+namespace FedActors.Core.Privacy.Clipping;
+
+/// <inheritdoc cref="IPatientVectors.WriteAsync"/>
+public delegate void PatientWriter(int patient, Span<double> vector);
+
+/// <summary>Vectors that this process computes itself.</summary>
+/// <param name="count">The number of patients.</param>
+public sealed class PatientVectors(int count, PatientWriter write) : IPatientVectors
+{
+    /// <inheritdoc/>
+    public int Patients => count;
+
+    /// <inheritdoc/>
+    public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken)
+    {
+        write(patient, vector.Span);
+        return ValueTask.CompletedTask;
+    }
+}

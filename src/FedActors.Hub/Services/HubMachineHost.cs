@@ -1,0 +1,45 @@
+using Akka.Actor;
+using FedActors.Hub.Aggregation;
+using FedActors.Protocol.Machines;
+using FedActors.Runtime.Actors;
+
+namespace FedActors.Hub.Services;
+
+/// <summary>Starts the aggregator of an attempt.</summary>
+/// <param name="MayBeRemote">Whether it runs on the hub's aggregator node, if there is one.</param>
+public sealed record StartAggregator(Peer.Child Child, bool MayBeRemote) : Effect.StartChild(Child);
+
+/// <summary>From now on, and until the job closes, its hospitals may upload files of this length.</summary>
+public sealed record AllowFiles(string Job, long MaxBytes) : Effect;
+
+/// <summary>Connects a machine of the hub to Akka. Such a machine also reaches the blob store and the hospitals.
+/// </summary>
+public sealed class HubMachineHost(IActorContext context, HubServices hub) : MachineHost(context)
+{
+    private readonly IActorRef _self = context.Self;
+
+    public override IActorRef Find(Peer peer) => peer == Peer.Blobs ? hub.Blobs : base.Find(peer);
+
+    public override void CarryOut(Effect effect, ITimerScheduler timers)
+    {
+        switch (effect)
+        {
+            case Effect.TellHospital told:
+                if (!hub.Hospitals.TryTell(told.Hospital, told.Message, _self))
+                    _self.Tell(new Signal.Undelivered(told.Hospital, told.Message));
+                break;
+            case StartAggregator { MayBeRemote: true } start when hub.Aggregator() is { } node:
+                Start(start.Child, node.CreateProxy(hub.Context.Identity.Key));
+                break;
+            case StartAggregator start:
+                Start(start.Child, SecureAggregator.Props());
+                break;
+            case AllowFiles allowed:
+                hub.Hospitals.AllowFiles(allowed.Job, allowed.MaxBytes);
+                break;
+            default:
+                base.CarryOut(effect, timers);
+                break;
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Trainers;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Learning.AutoTuning;
+
+/// <summary>dp-auto's preparation of a table. Noisy sums centre and scale the inputs, and then a numeric target.
+/// </summary>
+internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
+{
+    private const double Reach = DataIndependentDefaults.Reach;
+
+    // For each kind of sum: the length of the noise that it aims at, and the largest share of the budget.
+    private static readonly BudgetAllocation Mean = new(Precision: 0.3, TrainingBudget.MaxShare) { MinShare = 0.02 };
+    private static readonly BudgetAllocation Radius = new(Precision: 0.04, LargestShare: 0.02);
+    private static readonly BudgetAllocation Spreads = new(Precision: 0.05, LargestShare: 0.05);
+
+    public AnalysisLimits Limits => field ??= new((HasNumericTarget ? 2 : 1) * LocationScale.MaxSums)
+    {
+        Sums = ["means and spreads of the columns, with noise"],
+        Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Mean.LargestShare))],
+    };
+
+    public MaxVectorLengths MaxVectorLengths => new(job.Model.Features.Length);
+
+    private bool HasNumericTarget => job.Model is { IsBuiltIn: true, Outcome: OutcomeKind.Real };
+
+    /// <summary>Whether the job has a table to prepare. A network that continues an earlier one keeps its scales.
+    /// </summary>
+    public static bool Suits(TrainingJob job) =>
+        job.Model.Network is not { } network || !network.Terms.IsEmpty && job.Job.Terms.StartFrom is null;
+
+    public AnalysisState Start(AnalysisState before)
+    {
+        var design = job.Model.Design;
+        var columns = design.Matrix.Design.Columns;
+        var canWiden = Spreads.IsAffordable(job, before, columns.Length) && columns.Length > 1 + design.Marked.Length;
+        // A rare indicator has a small spread too. But widening it would only make its few patients' rows long.
+        ImmutableArray<bool> mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
+        var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.BoundSquaredLength(design)), mayWiden) with
+        {
+            Known = [.. columns.Select(column => MissingValueCountStage.ReadKnown(before, column.Factors[0].Variable))],
+        };
+        var target = HasNumericTarget ? LocationScale.Begin(Reach, [false]) : null;
+        return before.With(new InputLocationScales(inputs, target));
+    }
+
+    public Step? NextStep(AnalysisState state)
+    {
+        var found = state.Find<InputLocationScales>()!;
+        if (found.Open is not { } location)
+            return null;
+        var allocation = location.Stage switch
+        {
+            LocationStage.Mean => Mean,
+            LocationStage.Radius => Radius,
+            _ => Spreads,
+        };
+        var question = job.CreateQuestion(state, location.Length, () => new LocationQuery(location, found.HasInputs));
+        return job.Ask(state, "prepare", allocation.ChooseParts(job, state, location.Length), question);
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        var counts = state.Find<NoisyCounts>()!;
+        var found = state.Find<InputLocationScales>()!;
+        var next = found.Open!.Update(counts.Divide(sum), counts.Noise / counts.Patients);
+        if (!found.HasInputs)
+            return AddFeatures(state, next).With(found with { Inputs = next });
+        var scale = new TargetScale(next.Centre[0], next.Radius / next.Gains[0]);
+        return state.With(found with { Target = next }).With(scale);
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    // A missing number moves with the centre. A network has no weights that could take up centres and scales, so its
+    // terms get them, once they are final.
+    private AnalysisState AddFeatures(AnalysisState state, LocationScale inputs)
+    {
+        var design = job.Model.Design;
+        var isScaled = job.Model.IsNetwork && inputs.Stage == LocationStage.Done;
+        var hasMoved = design.FillsMissing && inputs.Stage == LocationStage.Radius;
+        return isScaled || hasMoved ? state.With(new EstimatedFeatures([.. design.Features.Select(Describe)])) : state;
+
+        // Noise can move a mean out of the declared range.
+        Feature Describe(Feature feature, int k)
+        {
+            var isIndicator = design.Matrix.Design.Columns[k].IsIndicator;
+            var mean = isIndicator
+                ? Math.Clamp(inputs.Centre[k], 0, 1)
+                : feature.Centre + feature.Scale * Math.Clamp(inputs.Centre[k], -Reach, Reach);
+            if (design.FillsMissing)
+                feature = feature with { Fill = mean };
+            if (!isScaled || isIndicator)
+                return feature;
+            return feature with { Centre = mean, Scale = feature.Scale / inputs.FindLayerGain(k) };
+        }
+    }
+
+    // A patient counts with the mean of her rows.
+    private sealed record LocationQuery(LocationScale Location, bool IsOfTarget) : IPatientQuery
+    {
+        public int ScratchLength => Location.Centre.Length;
+
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            var mean = patient.Scratch;
+            foreach (var row in patient)
+                TensorPrimitives.MultiplyAdd(IsOfTarget ? [row.Outcome] : row.Terms, row.Weight, mean, mean);
+            Location.Describe(mean, vector);
+        }
+    }
+}
+
+/// <summary>The state part that is written by <see cref="InputScalingStage"/>.</summary>
+/// <param name="Target">Null unless the target is a number.</param>
+[StatePart("locations")]
+internal sealed record InputLocationScales(LocationScale Inputs, LocationScale? Target)
+{
+    public bool HasInputs => Inputs.Stage == LocationStage.Done;
+
+    /// <summary>The location that the next sum improves; null if both are done.</summary>
+    public LocationScale? Open
+    {
+        get
+        {
+            if (!HasInputs)
+                return Inputs;
+            return Target?.Stage == LocationStage.Done ? null : Target;
+        }
+    }
+}

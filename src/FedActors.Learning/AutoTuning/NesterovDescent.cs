@@ -1,0 +1,119 @@
+//  dp-auto's step for a linear model
+//      Nesterov's momentum, on clipped and preconditioned gradients.
+//  Length:   all steps together add noise of a fixed size to a typical patient's score. So few patients or a small
+//            epsilon give short steps, and the model stays smooth instead of random. With little noise, the loss's
+//            curvature limits a step, and the steps become more instead of longer.
+//  Clip:     a short one saves noise, but makes a model too confident. Classes get no recalibration of their slope, so
+//            their clip grows if the patients are many for the weights.
+//  Memory:   the velocity, and the last noisy gradient.
+//  Source:   Sutskever et al., ICML 2013.
+
+using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+
+namespace FedActors.Learning.AutoTuning;
+
+/// <summary>Trains a logistic, softmax or linear regression.</summary>
+internal sealed class NesterovDescent(TrainingJob job) : GradientDescent(job)
+{
+    private const double Momentum = 0.8;
+
+    // Two gradients oppose each other if their product is this many standard deviations too low.
+    private const double Clear = 3;
+
+    // Beyond this ratio of signal to noise for the root of the weights, the clip of classes grows, up to its double.
+    private const double AmpleSignal = 60;
+
+    private static readonly StepSizeState OfRisks = new(Clip: 1 / 3.0, ScoreNoise: 1.2, LongestStep: 64);
+    private static readonly StepSizeState OfClasses = new(Clip: 0.47, ScoreNoise: 1.85, LongestStep: 32);
+    private static readonly StepSizeState OfNumbers = new(Clip: 1.25, ScoreNoise: 1.2, LongestStep: 4);
+
+    protected override double Tail => 0.6;
+
+    private StepSizeState Constants => Job.Model.Kind switch
+    {
+        ModelKind.LinearRegression => OfNumbers,
+        ModelKind.Softmax => OfClasses,
+        _ => OfRisks,
+    };
+
+    // For a mean gradient in units of the clip.
+    private double LongestStep => Constants.LongestStep * Constants.Clip;
+
+    protected override double CountUsefulSteps(AnalysisState state) =>
+        Constants.ScoreNoise * (1 - Momentum) * MeasureSignalToNoise(state) / LongestStep;
+
+    protected override void Initialize(AnalysisState state, Span<double> weights)
+    {
+        if (state.Find<TargetScale>() is { } target)
+            weights[^1] = target.Centre;
+    }
+
+    protected override IQuestion CreateQuestion(AnalysisState state) =>
+        ChoosePreconditioner(state).CreateQuestion(Job, state, () => LookAhead(state), ChooseClip(state));
+
+    protected override AnalysisState Move(
+        AnalysisState state, NoisyMeans gradient, Span<double> weights, Span<double> memory)
+    {
+        var velocity = memory[..Weights];
+        var last = memory[Weights..];
+        var brake = state.Find<Damping>()?.Factor ?? 1;
+        if (Opposes(gradient, last))
+        {
+            brake /= 2;
+            velocity.Clear();
+        }
+        gradient.Values.CopyTo(last);
+
+        var allowedByNoise = Constants.ScoreNoise * (1 - Momentum) / (gradient.Noise * Math.Sqrt(CountSteps(state)));
+        var length = brake * Math.Min(LongestStep, allowedByNoise);
+        var change = gradient.Values;
+        ChoosePreconditioner(state).MapBack(change);
+        TensorPrimitives.Multiply(velocity, Momentum, velocity);
+        TensorPrimitives.MultiplyAdd(change, -length, velocity, velocity);
+        TensorPrimitives.Add(weights, velocity, weights);
+        return state.With(new Damping(brake));
+    }
+
+    // Whether the last step has overshot: without their noise, the two gradients have a cosine below -1/2.
+    private static bool Opposes(NoisyMeans gradient, ReadOnlySpan<double> last)
+    {
+        var ofNoise = last.Length * gradient.Noise * gradient.Noise;
+        var now = Math.Max(0, DeterministicSum.Dot(gradient.Values, gradient.Values) - ofNoise);
+        var before = Math.Max(0, DeterministicSum.Dot(last, last) - ofNoise);
+        var error = gradient.Noise * Math.Sqrt(ofNoise + now + before);
+        return DeterministicSum.Dot(gradient.Values, last) < -Math.Sqrt(now * before) / 2 - Clear * error;
+    }
+
+    private double ChooseClip(AnalysisState state)
+    {
+        if (Job.Model.Kind != ModelKind.Softmax)
+            return Constants.Clip;
+        return Constants.Clip * Math.Clamp(MeasureSignalToNoise(state) / Math.Sqrt(Weights) / AmpleSignal, 1, 2);
+    }
+
+    // Nesterov's method takes the gradient where the momentum leads.
+    private double[] LookAhead(AnalysisState state)
+    {
+        var model = state.Weights.As(Job.Model.Layout);
+        var ahead = new double[Weights];
+        TensorPrimitives.MultiplyAdd(model.State.Slice(Weights, Weights), Momentum, model.Parameters, ahead);
+        return ahead;
+    }
+
+    private LinearPreconditioner ChoosePreconditioner(AnalysisState state) =>
+        new(Job.Model, state.Find<InputLocationScales>()!.Inputs, state.Find<TargetScale>()?.Spread ?? 1);
+
+    /// <param name="Clip">The longest preconditioned gradient of a patient.</param>
+    /// <param name="ScoreNoise">The deviation that all steps together add to a typical score, at most.</param>
+    /// <param name="LongestStep">The limit if there is little noise.</param>
+    private sealed record StepSizeState(double Clip, double ScoreNoise, double LongestStep);
+
+    /// <param name="Factor">Shortens the steps. It halves whenever a step has overshot.</param>
+    [StatePart("brake")]
+    private sealed record Damping(double Factor);
+}

@@ -1,0 +1,98 @@
+using System.Net;
+using System.Net.Sockets;
+using FedActors.Hospital.Setup;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Monitoring;
+using FedActors.Runtime.Transport;
+
+namespace FedActors.Node.Diagnostics;
+
+/// <summary>Checks that a stopped node's ports are free, and that a running node answers on its management port.
+/// </summary>
+internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
+{
+    public void CheckHub(NodeOptions options, HubNodeOptions hub, MemberIdentity? identity)
+    {
+        if (hub.Cluster is { } cluster)
+            CheckCluster(cluster);
+        if (identity is null)
+            return;
+        var address = hub.Address ?? identity.HubAddress;
+        // A node that is only an aggregator has no hospitals' port, but it has a management port.
+        if (hub.Cluster is null || hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
+        {
+            if (hub.PortTakenTwice(address, options.File) is { } taken)
+                report.Fail("ports", taken);
+            CheckPort("hospitals' port", hub.ListenBeside(address), address.Port);
+        }
+        if (hub.Management is { } management)
+            CheckManagement(management.Listen, hub.ManagementPortBeside(address), "node.hub");
+    }
+
+    public void CheckHospital(HospitalOptions hospital)
+    {
+        if (hospital.Cluster is { } cluster)
+            CheckCluster(cluster);
+        if (hospital.Management is { } management)
+            CheckManagement(management.Listen, management.Port!.Value, "node.hospital");
+    }
+
+    /// <param name="orElse">The setting that the advice names, if the port is in use.</param>
+    public void CheckPort(string check, string host, int port,
+        string orElse = "node.hub.listen to an address of this machine") => report.Check(check, () =>
+        {
+            if (isRunning)
+                return $"{port}: not checked while the node runs";
+            try
+            {
+                var address = IPAddress.TryParse(host, out var known) ? known : Dns.GetHostAddresses(host).First();
+                using var listener = new TcpListener(address, port);
+                listener.Start();
+                return $"{host}:{port} is free";
+            }
+            catch (Exception e) when (e is SocketException or InvalidOperationException)
+            {
+                throw new FaultException(new Fault(NodeFaults.PortInUse,
+                    $"This node cannot listen on {host}:{port}: {e.Message.TrimEnd('.')}.",
+                    $"port {port}", $"Stop the program that uses the port, or set {orElse}."));
+            }
+        });
+
+    private void CheckCluster(HubClusterOptions cluster) => CheckPort("cluster port",
+        cluster.Listen.Length > 0 ? cluster.Listen : cluster.Self.Host, cluster.Self.Port);
+
+    // A frozen node still holds its folder, and the system still accepts connections for it.
+    private void CheckManagement(IPAddress listen, int port, string section)
+    {
+        if (!isRunning)
+        {
+            CheckPort("management port", $"{listen}", port, $"{section}.management.port to another port");
+            return;
+        }
+        var endpoint = new IPEndPoint(listen, port);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
+        {
+            Timeout = TimeSpan.FromSeconds(15),
+        };
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{endpoint}/livez");
+        try
+        {
+            http.Send(request).Dispose();
+            report.Add("management port", $"{port}: the node answers");
+        }
+        catch (HttpRequestException)
+        {
+            // The node is still starting, or it was started with another file.
+            report.Add("management port", $"{port}: the running node does not listen here yet");
+        }
+        catch (TaskCanceledException)
+        {
+            report.Add("management port", Health.Fail, $"The node runs, but does not answer on {endpoint}.",
+                RuntimeFaults.EndpointUnreachable, "Read the node's log. If the node is frozen, start it again.");
+        }
+    }
+}

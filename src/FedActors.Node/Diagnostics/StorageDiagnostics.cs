@@ -1,0 +1,134 @@
+using System.Data.Common;
+using System.Globalization;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Monitoring;
+using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
+using Microsoft.Data.Sqlite;
+
+namespace FedActors.Node.Diagnostics;
+
+/// <summary>Checks a node's data folder, its free disk space, and that its journal makes each commit durable.</summary>
+internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOptions, TimeProvider clock)
+{
+    public const long MinFreeBytes = 200L << 20;
+    private const long LowFreeBytes = 2L << 30;
+
+    /// <returns>Whether a running node holds the folder's lock.</returns>
+    public bool CheckFolder()
+    {
+        var isRunning = false;
+        try
+        {
+            PrivateFile.MakeFolder(nodeOptions.Data);
+            using var held = FolderLock.Hold(nodeOptions.Data);
+            isRunning = held is null;
+            report.Add("data folder", isRunning ? $"{nodeOptions.Data}: in use by a running node"
+                : $"{nodeOptions.Data}: writable, and no node is using it");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            report.Fail("data folder", new Fault(FileFaults.OutputUnwritable,
+                $"The folder cannot be written: {e.Message.TrimEnd('.')}.",
+                nodeOptions.Data, "Set node.data to a folder that this user may write."));
+        }
+        return isRunning;
+    }
+
+    public void CheckDisk()
+    {
+        if (!Directory.Exists(nodeOptions.Data))
+            return;
+        var free = new DriveInfo(Path.GetFullPath(nodeOptions.Data)).AvailableFreeSpace;
+        var what = string.Create(CultureInfo.InvariantCulture,
+            $"{free / (double)(1 << 30):F1} GiB free for the data folder");
+        const string fix = "Free some disk space. If the disk is full, the node stops its work until there is space. "
+            + "No data are lost.";
+        if (free < LowFreeBytes)
+            report.Add("disk", free < MinFreeBytes ? Health.Fail : Health.Warn, what, RuntimeFaults.DiskLow, fix);
+        else
+            report.Add("disk", what);
+    }
+
+    public void CheckJournal(bool isRunning)
+    {
+        if (nodeOptions.Storage.Postgresql is { } server)
+        {
+            report.Check("journal", () => ExaminePostgres(server));
+            return;
+        }
+        if (nodeOptions.Hub is not null)
+            report.Add("clock against others",
+                "not compared: a hub without a database server has no other clock to ask");
+        if (nodeOptions.Hub?.Cluster is not { } cluster || cluster.Roles.Contains(ClusterRole.Coordinating))
+            report.Check("journal", () => ExamineSqlite(isRunning));
+    }
+
+    private string ExamineSqlite(bool isRunning)
+    {
+        var file = Path.Combine(nodeOptions.Data, "state.db");
+        if (!File.Exists(file))
+            return "none yet; the node creates the journal at its first start";
+        try
+        {
+            JournalFormat.CheckFile(file);
+            using var connection = new SqliteConnection(
+                new SqliteConnectionStringBuilder
+                {
+                    DataSource = file,
+                    Mode = SqliteOpenMode.ReadWrite,
+                    Pooling = false
+                }.ToString());
+            connection.Open();
+            var mode = Query(connection, "PRAGMA journal_mode");
+            var synchronous = Query(connection, "PRAGMA synchronous");
+            if (mode is not "wal" || synchronous is not 2L)
+                throw new FaultException(new Fault(FileFaults.JournalFailed,
+                    $"The journal has journal_mode = {mode} and synchronous = {synchronous}. With these settings, "
+                        + "a power failure could lose committed data.",
+                    file,
+                    "Start the node, which corrects the settings. If this error comes back, another program "
+                        + "changes the file."));
+            if (isRunning)
+                return "SQLite in WAL mode, every commit is flushed; contents not checked while the node runs";
+            var check = Query(connection, "PRAGMA quick_check(1)");
+            if (check is not "ok")
+                throw new FaultException(new Fault(FileFaults.JournalFailed, $"The journal is damaged: {check}",
+                    file, "Restore the whole folder from a backup."));
+            return "SQLite in WAL mode, every commit is flushed, contents checked";
+        }
+        catch (SqliteException e)
+        {
+            throw new FaultException(new Fault(FileFaults.JournalFailed,
+                $"The journal cannot be read: {e.Message.TrimEnd('.')}.",
+                file, "Check whether another program uses the file, and whether this user may write it."));
+        }
+    }
+
+    // Connects as the node does at its start, and refuses a server that does not wait for its disk.
+    private string ExaminePostgres(PostgresOptions server)
+    {
+        var database = PostgresDatabase.Open(server);
+        using var connection = database.Connect();
+        // The connection is open by now, so only the time of the query itself counts.
+        var asked = clock.GetUtcNow();
+        var said = new DateTimeOffset((DateTime)Query(connection, "SELECT clock_timestamp()")!);
+        new ClockDiagnostics(report, clock).Compare("the database's", asked, said);
+        if (Query(connection, "SHOW synchronous_commit") is not "on")
+            throw new FaultException(new Fault(RuntimeFaults.DatabaseNotDurable,
+                "The server ignores this user's setting synchronous_commit = on. A power failure could lose "
+                    + "committed data.", server.Place,
+                "Connect the node directly to the server. A connection pooler may drop start-up options."));
+        return $"PostgreSQL {Query(connection, "SHOW server_version")} at {server.Host}:{server.Port}, database "
+            + $"'{server.Database}', every commit is flushed";
+    }
+
+    private static object? Query(DbConnection connection, string sql)
+    {
+        using var command = connection.Command(sql);
+        return command.ExecuteScalar();
+    }
+}

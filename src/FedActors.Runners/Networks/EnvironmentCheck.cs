@@ -1,0 +1,73 @@
+using System.ComponentModel;
+using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts;
+
+namespace FedActors.Runners.Networks;
+
+/// <param name="Fault">Why the environment cannot run networks; null if it can.</param>
+/// <param name="Versions">Of PyTorch and the readers of images, for people; empty with a fault.</param>
+public sealed record EnvironmentReport(Fault? Fault, string Versions);
+
+/// <summary>Checks whether a Python environment can run networks. It runs nothing of a job.</summary>
+public static class EnvironmentCheck
+{
+    /// <summary>Whether this machine can isolate a process.</summary>
+    public static bool HasSandbox => Sandbox.IsHere;
+
+    /// <summary>Applies <see cref="EnvironmentRules"/>, and imports PyTorch and the readers of images.</summary>
+    public static async Task<EnvironmentReport> RunAsync(
+        PythonEnvironment environment, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var worker = Start(environment, "check");
+            var reply = await GreetAsync(worker, environment, new { }, cancellationToken);
+            var fault = reply.Error is { } error ? EnvironmentRules.Refuse(environment, error) : null;
+            return new(fault, reply.Versions ?? "");
+        }
+        catch (FaultException e)
+        {
+            return new EnvironmentReport(e.Faults[0], Versions: "");
+        }
+    }
+
+    /// <summary>The refusal of a job whose environment the node file lacks.</summary>
+    public static Fault DescribeMissing(string name) => new(NetworkFaults.EnvironmentUnfit,
+        $"This hospital has no Python environment '{name}'.", "job.model.environment",
+        $"Its operator declares it once, and restarts the node: node.hospital.environments.{name}.python = PATH.");
+
+    /// <exception cref="FaultException">FA-4151.</exception>
+    internal static WorkerProcess Start(
+        PythonEnvironment environment, string module, GpuLock? gpus = null, params string[] files)
+    {
+        try
+        {
+            if (EnvironmentRules.FindObstacle(environment) is { } obstacle)
+                throw new FaultException(obstacle);
+            return new WorkerProcess(environment, module, gpus, files);
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
+        {
+            gpus?.Dispose();
+            throw new FaultException(EnvironmentRules.Refuse(environment, $"Its process does not start: {e.Message}"));
+        }
+    }
+
+    /// <summary>Sends the first request. The process has had no patient, so a fault may quote it.</summary>
+    /// <exception cref="FaultException">FA-4151: it gives no reply.</exception>
+    internal static async Task<WorkerReply> GreetAsync(
+        WorkerProcess worker, PythonEnvironment environment, object request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await worker.AskAsync(request, [], [], cancellationToken);
+        }
+        catch (WorkerException e)
+        {
+            var reason = $"Its process {e.Message}. {await worker.LastWords}".Trim();
+            throw new FaultException(EnvironmentRules.Refuse(environment, reason));
+        }
+    }
+}

@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Folders;
+
+namespace FedActors.Runners.Networks;
+
+/// <summary>Reads patients' files, and lets another process decode them. A file that crashes it costs only itself. Not
+/// thread-safe.</summary>
+/// <param name="folders">Where the files and their zip archives lie. The first folder that has a file wins.</param>
+/// <param name="log">Hears each reason for an unreadable file once. It gets no name and no value.</param>
+internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<string> folders, Action<string> log)
+    : IAsyncDisposable
+{
+    private const int MaxBytes = 1 << 30;
+
+    private readonly ZippedFiles _zipped = new(folders);
+    private readonly OpenArchives _archives = new();
+    private readonly HashSet<string> _logged = [];
+    private WorkerProcess? _decoder;
+
+    /// <exception cref="FaultException">FA-4151: the decoder does not start.</exception>
+    public async ValueTask<WorkerProcess> StartAsync(CancellationToken cancellationToken)
+    {
+        if (_decoder is { HasExited: false })
+            return _decoder;
+        await StopAsync();
+        _decoder = EnvironmentCheck.Start(environment with { Gpus = 0 }, "images");
+        var reply = await EnvironmentCheck.GreetAsync(_decoder, environment, new { type = "ping" }, cancellationToken);
+        if (reply.Error is null)
+            return _decoder;
+        await StopAsync();
+        throw new FaultException(EnvironmentRules.Refuse(environment, reply.Error));
+    }
+
+    /// <summary>The pixels of a file, or of the DICOM series in a folder; null if they cannot be read.</summary>
+    /// <inheritdoc cref="StartAsync" path="/exception"/>
+    public async ValueTask<float[]?> ReadAsync(
+        ImageColumn image, bool isMask, string name, CancellationToken cancellationToken)
+    {
+        var pixels = new float[image.Length];
+        var error = "The file is missing, larger than 1 GB, or outside the dataset's folder.";
+        if (ReadContents(name) is [_, ..] contents)
+        {
+            var sizes = contents.Select(content => content.Length);
+            var request = new { type = "read", shape = image.Shape, window = image.Window, mask = isMask, sizes };
+            error = await DecodeAsync(request, [.. contents], pixels, cancellationToken);
+        }
+        if (error is not null && _logged.Add($"{image.Column} {error}"))
+            log($"Some rows are left out, because their file in '{image.Column}' is unreadable: {UntrustedText.Safe(error)}");
+        return error is null ? pixels : null;
+    }
+
+    /// <summary>Ends the decoder until it is needed again.</summary>
+    public ValueTask StopAsync() => Interlocked.Exchange(ref _decoder, null)?.DisposeAsync() ?? default;
+
+    public ValueTask DisposeAsync()
+    {
+        _archives.Dispose();
+        return StopAsync();
+    }
+
+    // Earlier files may have worn the process out. So only the crash of a new one is this file's own.
+    private async ValueTask<string?> DecodeAsync(
+        object request, Array[] body, float[] pixels, CancellationToken cancellationToken)
+    {
+        for (var isNew = false; ; isNew = true)
+        {
+            try
+            {
+                var decoder = await StartAsync(cancellationToken);
+                return (await decoder.AskAsync(request, body, [pixels], cancellationToken)).Error;
+            }
+            catch (WorkerException e)
+            {
+                if (isNew)
+                    return $"The decoder {e.Message}.";
+            }
+        }
+    }
+
+    private List<byte[]> ReadContents(string name)
+    {
+        if (ReferencedFiles.LeavesFolder(name) || name.Trim('.', '/', '\\').Length == 0)
+            return [];
+        try
+        {
+            if (folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(Path.Exists) is { } path)
+                return ReadFiles(path);
+            var entry = _zipped.FindArchive(name) is { } archive ? _archives.Open(archive).GetEntry(name) : null;
+            return entry is { Length: >= 0 and <= MaxBytes } ? [ZippedFiles.Read(entry)] : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            return [];
+        }
+    }
+
+    // A pipe or a device has no length, and reading it might never end.
+    private static List<byte[]> ReadFiles(string path)
+    {
+        var paths = Directory.Exists(path) ? Directory.GetFiles(path, "*", new EnumerationOptions()) : [path];
+        var files = paths.Order(StringComparer.Ordinal)
+            .Select(one => new FileInfo(File.ResolveLinkTarget(one, returnFinalTarget: true)?.FullName ?? one))
+            .ToList();
+        if (files.Exists(file => file.Length == 0) || files.Sum(file => file.Length) > MaxBytes)
+            return [];
+        return files.ConvertAll(file => File.ReadAllBytes(file.FullName));
+    }
+}

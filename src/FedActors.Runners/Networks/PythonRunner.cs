@@ -1,0 +1,227 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Runners.Processes;
+
+namespace FedActors.Runners.Networks;
+
+/// <summary>What a runner must know of its job.</summary>
+/// <param name="GraphPath">The file with the <see cref="NetworkFile.Graph"/>.</param>
+/// <param name="Folders">Where the patients' files lie.</param>
+public sealed record RunnerJob(NetworkDescription Network, string GraphPath, ImmutableArray<string> Folders)
+{
+    /// <summary>Whether it computes for noisy sums.</summary>
+    public bool IsPrivate { get; init; }
+
+    /// <summary>False if it only predicts.</summary>
+    public bool Trains { get; init; } = true;
+}
+
+/// <summary>Computes a network with our own runner, in a sandboxed Python. Its processes start when they are needed,
+/// and end when they are idle. Callers take turns.</summary>
+public sealed class PythonRunner : INetworkRunner
+{
+    // Another job may wait for the GPU.
+    private static readonly TimeSpan IdleWithGpu = TimeSpan.FromSeconds(20);
+
+    private readonly PythonEnvironment _environment;
+    private readonly RunnerJob _job;
+    private readonly Action<string> _log;
+    private readonly ImageReader _reader;
+    private readonly Timer _idle;
+    private readonly CancellationTokenSource _closing = new();
+
+    // The first is for the weights in the process. The second is for one request, because a training reads images.
+    private readonly SemaphoreSlim _weightsTurn = new(1);
+    private readonly SemaphoreSlim _requestTurn = new(1);
+
+    private readonly ConcurrentDictionary<(int File, string Name), float[]?> _cache = [];
+    private long _freeCacheBytes;
+    private WorkerProcess? _process;
+    private RunnerShapes? _shapes;
+    private int[] _encoded = [];
+    private float[]? _sentWeights;
+
+    /// <param name="log">Hears of unreadable files, and of a runner that has failed. It gets no patient's value.
+    /// </param>
+    public PythonRunner(PythonEnvironment environment, RunnerJob job, Action<string> log)
+    {
+        _environment = environment;
+        _job = job;
+        _log = log;
+        _reader = new ImageReader(environment, job.Folders, log);
+        _idle = new Timer(_ => _ = StopAsync());
+        _freeCacheBytes = Math.Min(Memory, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) / 8;
+    }
+
+    private long Memory => ProcessLimits.ChooseMemory(_environment);
+
+    /// <inheritdoc/>
+    public async ValueTask<RunnerShapes> StartAsync(CancellationToken cancellationToken)
+    {
+        if (_shapes is null)
+            await AcquireAsync(LoadAsync, cancellationToken);
+        return _shapes!;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken)
+    {
+        if (_cache.TryGetValue((file, name), out var numbers))
+            return numbers;
+        await StartAsync(cancellationToken);
+        var isMask = file == _job.Network.Images.Length;
+        numbers = await AcquireAsync(
+            either => _reader.ReadAsync(_job.Network.Files[file], isMask, name, either), cancellationToken);
+        if (numbers is not null && _encoded.ElementAtOrDefault(file) is > 0 and var length)
+        {
+            var pixels = numbers;
+            numbers = new float[length];
+            await AcquireAsync(LoadAsync, cancellationToken);
+            await AskAsync(new { type = "encode", image = file }, [pixels], [numbers], cancellationToken);
+        }
+        // A full cache only means decoding again.
+        if (numbers is null || Interlocked.Add(ref _freeCacheBytes, -sizeof(float) * numbers.LongLength) >= 0)
+            _cache[(file, name)] = numbers;
+        return numbers;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask ComputeAsync(
+        NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken)
+    {
+        using var lease = await SemaphoreLease.TakeAsync(_weightsTurn, cancellationToken);
+        await SendWeightsAsync(weights, cancellationToken);
+        if (pass == NetworkPass.Gradient)
+            await AskAsync(new { type = "gradients" }, [block.Seeds, block.Values], outputs, cancellationToken);
+        else
+            await AskAsync(new { type = "predict" }, [block.Values], outputs, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<BatchLoss> TrainAsync(
+        OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
+        CancellationToken cancellationToken)
+    {
+        using var lease = await SemaphoreLease.TakeAsync(_weightsTurn, cancellationToken);
+        await SendWeightsAsync(weights, cancellationToken);
+        _sentWeights = null;
+        var (name, weightDecay, proximalMu) = optimizer;
+        await AskAsync(new { type = "optimizer", name, weightDecay, proximalMu }, [], [], cancellationToken);
+        var total = new BatchLoss(0, 0);
+        await foreach (var (rows, learningRate) in batches)
+        {
+            var request = new { type = "step", rows = rows.Seeds.Length, learningRate };
+            var step = await AskAsync(request, [rows.Seeds, rows.Values], [], cancellationToken);
+            total = new BatchLoss(total.Loss + step.Loss, total.Used + step.Used);
+        }
+        await AskAsync(new { type = "trained" }, [], [weights], cancellationToken);
+        return total;
+    }
+
+    /// <summary>Ends both processes, and forgets the images.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _closing.CancelAsync();
+        await StopAsync();
+        await _idle.DisposeAsync();
+        await _reader.DisposeAsync();
+        _cache.Clear();
+    }
+
+    private async ValueTask SendWeightsAsync(float[] weights, CancellationToken cancellationToken)
+    {
+        await AcquireAsync(LoadAsync, cancellationToken);
+        if (ReferenceEquals(weights, _sentWeights))
+            return;
+        await AskAsync(new { type = "weights" }, [weights], [], cancellationToken);
+        _sentWeights = weights;
+    }
+
+    private async ValueTask<WorkerProcess> LoadAsync(CancellationToken cancellationToken)
+    {
+        if (_process is { HasExited: false })
+            return _process;
+        await EndProcessAsync();
+        if (EnvironmentRules.FindObstacle(_environment) is { } obstacle)
+            throw new FaultException(obstacle);
+        if (!_job.Network.Files.IsEmpty)
+            await _reader.StartAsync(cancellationToken);
+        var gpus = _environment.Gpus == 0
+            ? null
+            : await GpuLock.TakeAsync(_environment.Gpus, GpuPool.FindOnThisMachine(), cancellationToken);
+        _process = EnvironmentCheck.Start(_environment, "runner", gpus, Path.GetFullPath(_job.GraphPath));
+        var request = new { type = "load", memory = Memory, @private = _job.IsPrivate, trains = _job.Trains };
+        var reply = await EnvironmentCheck.GreetAsync(_process, _environment, request, cancellationToken);
+        // Otherwise the first block would fail, after the charge.
+        if (reply.Error is null && !_job.Network.ListSizes().SequenceEqual(reply.Sizes ?? []))
+            reply = reply with { Error = "Its graph has other inputs or outputs than the job describes." };
+        if (reply.Error is not null)
+        {
+            await EndProcessAsync();
+            throw new FaultException(new Fault(NetworkFaults.NetworkRefused,
+                $"The runner refuses the network: {UntrustedText.Safe(reply.Error)}", "job.model.file",
+                "Use a smaller network or smaller images, or export it with the hospitals' version of FedActors."));
+        }
+        _encoded = reply.Encoded ?? [];
+        _shapes = new RunnerShapes(reply.Block, [.. _job.Network.Files.Select(MeasureFile)]);
+        return _process;
+    }
+
+    private int MeasureFile(ImageColumn image, int file) =>
+        _encoded.ElementAtOrDefault(file) is > 0 and var length ? length : image.Length;
+
+    private async ValueTask<WorkerReply> AskAsync(
+        object request, Array[] body, float[][] outputs, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var reply = await AcquireAsync(ExchangeAsync, cancellationToken);
+            return reply.Error is { } type ? throw new WorkerException($"raised {UntrustedText.Safe(type)}") : reply;
+        }
+        catch (WorkerException e)
+        {
+            var fault = new Fault(NetworkFaults.RunnerFailed, $"The runner of the network {e.Message}.",
+                _environment.Where, "Check the machine's free memory, and the limits of the environment.");
+            _log($"{fault}");
+            throw new HospitalFailedException(fault with { Where = "job.model" });
+        }
+
+        ValueTask<WorkerReply> ExchangeAsync(CancellationToken either) =>
+            new((_process ?? throw new WorkerException("has ended")).AskAsync(request, body, outputs, either));
+    }
+
+    private async ValueTask<T> AcquireAsync<T>(
+        Func<CancellationToken, ValueTask<T>> work, CancellationToken cancellationToken)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using var lease = await SemaphoreLease.TakeAsync(_requestTurn, either.Token);
+        _idle.Change(Timeout.Infinite, Timeout.Infinite);
+        try
+        {
+            return await work(either.Token);
+        }
+        finally
+        {
+            _idle.Change(_environment.Gpus > 0 ? IdleWithGpu : _environment.Timeout, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private async Task StopAsync()
+    {
+        using var ofWeights = await SemaphoreLease.TakeAsync(_weightsTurn, CancellationToken.None);
+        using var ofRequests = await SemaphoreLease.TakeAsync(_requestTurn, CancellationToken.None);
+        await EndProcessAsync();
+        await _reader.StopAsync();
+    }
+
+    private ValueTask EndProcessAsync()
+    {
+        _sentWeights = null;
+        return Interlocked.Exchange(ref _process, null)?.DisposeAsync() ?? default;
+    }
+}

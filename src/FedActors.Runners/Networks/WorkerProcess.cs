@@ -1,0 +1,179 @@
+//  A Python process of our own package
+//      The node writes one frame, and the process answers with one frame. It ends when its input does.
+//  Frame:    two lengths as 32-bit numbers, a JSON message, and a body.
+//  Sandbox:  it sees its environment and at most one file of the job. It sees no patient's file, and keeps no file.
+
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts;
+
+namespace FedActors.Runners.Networks;
+
+/// <summary>A worker has ended, stalled or written nonsense. The message holds nothing that it has written.</summary>
+internal sealed class WorkerException(string message) : Exception(message);
+
+/// <summary>Exchanges frames with one process. Not thread-safe.</summary>
+internal sealed class WorkerProcess : IAsyncDisposable
+{
+    private const int MaxMessageBytes = 1 << 16;
+
+    private readonly PythonEnvironment _environment;
+    private readonly Process _process;
+    private readonly GpuLock? _gpus;
+    private readonly string _filterFile = Path.GetTempFileName();
+    private bool _isOverLimit;
+
+    /// <param name="module">Its name in <c>fedactors.networks</c>.</param>
+    /// <param name="files">The process can read them, and gets their paths as arguments.</param>
+    public WorkerProcess(PythonEnvironment environment, string module, GpuLock? gpus = null, params string[] files)
+    {
+        _environment = environment with { Python = environment.FindPython() ?? environment.Python };
+        _gpus = gpus;
+        string[] line = [_environment.Python, "-m", $"fedactors.networks.{module}", .. files];
+        string[] folders = ["--tmpfs", Sandbox.Scratch, .. files.SelectMany(file => new[] { "--ro-bind", file, file })];
+        if (Sandbox.IsHere)
+            line = ["setsid", .. Sandbox.Around(_environment, line, folders, _filterFile)];
+        var start = new ProcessStartInfo(line[0], line[1..])
+        {
+            WorkingDirectory = PythonEnvironment.Modules,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        _environment.SetVariables(start.Environment, gpus);
+        // Idle threads would spin while the node works.
+        start.Environment.TryAdd("OMP_WAIT_POLICY", "PASSIVE");
+        // glibc would return each block's memory to the system, which costs a tenth of a step.
+        start.Environment.TryAdd("MALLOC_MMAP_THRESHOLD_", $"{32 << 20}");
+        start.Environment.TryAdd("MALLOC_TRIM_THRESHOLD_", $"{128 << 20}");
+        _process = gpus is null ? StartChild() : gpus.Start(StartChild);
+        LastWords = ReadLastLineAsync(_process.StandardError);
+        if (OperatingSystem.IsLinux())
+            _ = WatchAsync();
+
+        Process StartChild() => ChildProcess.StartWithInput(start);
+    }
+
+    public bool HasExited => _process.HasExited;
+
+    /// <summary>The last line that the ended process has printed. Use it only if it has never had a patient.</summary>
+    public Task<string> LastWords { get; }
+
+    /// <summary>Sends one request. After an exception, the process has ended.</summary>
+    /// <param name="body">Arrays of numbers, which are sent one after the other.</param>
+    /// <param name="outputs">Receive the body of a reply that is no error.</param>
+    /// <exception cref="WorkerException">There is no fitting reply.</exception>
+    public async Task<WorkerReply> AskAsync(
+        object message, Array[] body, float[][] outputs, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(_environment.Timeout);
+        await using var killing = limit.Token.Register(Kill);
+        try
+        {
+            // Blocking calls copy large frames with far fewer switches of threads.
+            return await Task.Factory.StartNew(
+                Exchange, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        catch (Exception e) when (e is IOException or JsonException)
+        {
+            // A process that has closed its pipes may still print its error.
+            await Task.WhenAny(LastWords, Task.Delay(ProcessLimits.Interval, CancellationToken.None));
+            Kill();
+            await _process.WaitForExitAsync(CancellationToken.None);
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new WorkerException(DescribeEnd(hasStalled: limit.IsCancellationRequested));
+        }
+
+        WorkerReply Exchange()
+        {
+            Write(_process.StandardInput.BaseStream, message, body);
+            return Read(_process.StandardOutput.BaseStream, outputs);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Kill();
+        await _process.WaitForExitAsync();
+        await _process.StandardInput.BaseStream.DisposeAsync();
+        _process.StandardOutput.Dispose();
+        _gpus?.Dispose();
+        File.Delete(_filterFile);
+    }
+
+    private static void Write(Stream pipe, object message, Array[] body)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(message);
+        uint[] lengths = [(uint)json.Length, checked((uint)body.Sum(part => (long)AsBytes(part).Length))];
+        pipe.Write([.. MemoryMarshal.AsBytes(lengths.AsSpan()), .. json]);
+        foreach (var part in body)
+            pipe.Write(AsBytes(part));
+        pipe.Flush();
+    }
+
+    private static WorkerReply Read(Stream pipe, float[][] outputs)
+    {
+        Span<uint> lengths = stackalloc uint[2];
+        pipe.ReadExactly(MemoryMarshal.AsBytes(lengths));
+        var json = new byte[Math.Min(lengths[0], MaxMessageBytes)];
+        pipe.ReadExactly(json);
+        var reply = JsonSerializer.Deserialize<WorkerReply>(json, JsonSerializerOptions.Web);
+        var expected = reply?.Error is null ? outputs : [];
+        var bytes = expected.Sum(output => sizeof(float) * output.LongLength);
+        if (reply is null || lengths[0] != json.Length || lengths[1] != bytes)
+            throw new JsonException();
+        foreach (var output in expected)
+            pipe.ReadExactly(AsBytes(output));
+        return reply;
+    }
+
+    private static Span<byte> AsBytes(Array numbers) => numbers switch
+    {
+        float[] values => MemoryMarshal.AsBytes(values.AsSpan()),
+        UInt128[] seeds => MemoryMarshal.AsBytes(seeds.AsSpan()),
+        _ => (byte[])numbers,
+    };
+
+    private static async Task<string> ReadLastLineAsync(StreamReader errors)
+    {
+        using var reader = errors;
+        var last = "";
+        while (await reader.ReadLineAsync().ConfigureAwait(false) is { } line)
+            last = line.Length > 0 ? line : last;
+        return last;
+    }
+
+    private string DescribeEnd(bool hasStalled)
+    {
+        if (_isOverLimit)
+            return "used more memory or threads than its environment allows";
+        return hasStalled
+            ? $"gave no answer for {_environment.Timeout.TotalSeconds:0} s"
+            : $"ended with code {_process.ExitCode}";
+    }
+
+    private async Task WatchAsync()
+    {
+        var tree = new ProcessTree(_process.Id);
+        while (!_isOverLimit && !HasExited)
+        {
+            _isOverLimit = ProcessLimits.Check(_environment, tree.List()) is not null;
+            if (_isOverLimit)
+                Kill();
+            await Task.Delay(ProcessLimits.Interval).ConfigureAwait(false);
+        }
+    }
+
+    private void Kill() => ChildProcess.Kill(_process, leadsGroup: Sandbox.IsHere && !HasExited);
+}
+
+/// <summary>The fields of all replies. Each request reads its own.</summary>
+/// <param name="Error">Null if the request has succeeded.</param>
+/// <param name="Block">The rows in each block.</param>
+/// <param name="Encoded">For each image: the numbers after its frozen first layers, or 0.</param>
+/// <param name="Sizes">As <see cref="Learning.Models.NetworkDescription.ListSizes"/>, by the runner's reading.</param>
+internal sealed record WorkerReply(
+    string? Error, int Block, int[]? Encoded, int[]? Sizes, double Loss, long Used, string? Versions);

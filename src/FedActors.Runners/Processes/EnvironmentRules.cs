@@ -1,0 +1,35 @@
+using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Runners.Scripts;
+
+namespace FedActors.Runners.Processes;
+
+/// <summary>What a Python environment needs, for scripts and for networks.</summary>
+public static class EnvironmentRules
+{
+    /// <summary>FA-4151 if the interpreter, the sandbox or a GPU is missing; else null. This starts no Python.
+    /// </summary>
+    public static Fault? FindObstacle(PythonEnvironment environment) =>
+        FindObstacle(environment, GpuPool.FindOnThisMachine());
+
+    internal static Fault? FindObstacle(PythonEnvironment environment, GpuPool gpus)
+    {
+        if (environment.FindPython() is null)
+            return Refuse(environment, "Its interpreter does not exist.", "Give the full path of a Python.");
+        if (environment.RequiresSandbox && !Sandbox.IsHere)
+            return Refuse(environment, "The machine has no working sandbox.",
+                "On Linux, install bubblewrap and allow user namespaces. Or set sandbox = optional there.");
+        var cards = gpus.Cards.Length;
+        return environment.Gpus > cards
+            ? Refuse(environment, $"It needs {environment.Gpus} GPUs, but the machine has {cards}.", "Lower gpus.")
+            : null;
+    }
+
+    internal static Fault Refuse(
+        PythonEnvironment environment, string reason,
+        string fix = "Install PyTorch 2, NumPy, Pillow, pydicom and nibabel there, or name another Python.") =>
+        new(NetworkFaults.EnvironmentUnfit,
+            $"The Python environment '{environment.Name}' cannot run the job. {UntrustedText.Safe(reason)}",
+            environment.Where, fix);
+}

@@ -1,0 +1,65 @@
+//  The first start of a script
+//      It starts in a new folder without patients, and is ended as soon as it calls fa.init.
+//  Privacy:  in the sandbox, this process can know nothing of any patient. So its author may read what it has printed.
+
+using FedActors.Protocol.Faults;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Folders;
+using FedActors.Runners.Scripts.Tasks;
+
+namespace FedActors.Runners.Scripts;
+
+/// <summary>Finds out whether a script starts at this hospital.</summary>
+internal static class DryRun
+{
+    /// <summary>The folder of the dry run, in the trainer's folder. The path of its socket must stay short.</summary>
+    public const string Folder = "dry";
+
+    private const string PassedFile = "dry-run-passed";
+
+    /// <summary>Does nothing if the job has passed before.</summary>
+    /// <exception cref="HospitalFailedException">FA-4050: the script has ended or stalled before fa.init.</exception>
+    public static async Task RunAsync(
+        ScriptJob job, ScriptWorkspace workspace, ScriptFaults faults, CancellationToken cancellationToken)
+    {
+        var passed = Path.Combine(workspace.Folder, PassedFile);
+        if (File.Exists(passed))
+            return;
+        var empty = workspace with { Folder = Path.Combine(workspace.Folder, Folder) };
+        await WorkFolder.EndProcessesAsync(empty.Folder);
+        await FileCleanup.RenewAsync(empty.Folder);
+        try
+        {
+            if (await StartAsync(job, empty, cancellationToken) is { } end)
+                throw new HospitalFailedException(faults.DescribeFailedStart(end, empty.Folder));
+        }
+        finally
+        {
+            await FileCleanup.DeleteAsync(empty.Folder);
+        }
+        File.WriteAllBytes(passed, []);
+    }
+
+    // Returns how the script has failed; null if it has not.
+    private static async Task<string?> StartAsync(
+        ScriptJob job, ScriptWorkspace workspace, CancellationToken cancellationToken)
+    {
+        using var channel = new ScriptChannel(workspace.Folder);
+        var process = await ScriptProcess.StartAsync(job, workspace, cancellationToken);
+        var watch = new ProgressWatchdog(workspace.Environment.Timeout);
+        try
+        {
+            while (!channel.HasGreeted && !process.HasExited && !watch.HasStalled)
+                await channel.ChangedAsync(cancellationToken);
+            if (channel.HasGreeted)
+                return null;
+            if (process.BrokenLimit is not null)
+                return "exceeded the limits of its environment";
+            return process.HasExited ? process.End : "stalled";
+        }
+        finally
+        {
+            await process.EndAsync(TimeSpan.Zero);
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//  What a script reports about the model that it received
+//      predictions and outcomes: one of each for each held-out row.
+//      metrics: one value for each held-out patient.
+//  NaN:      a prediction that is not finite takes its patient out of the test. If most patients have one, it fails.
+//  Order:    metrics use the script's own pairs of prediction and outcome, so their order cannot change an AUROC. Only
+//            an interval needs the patient of each row. So patients with several rows need the order of patients.csv.
+
+using System.Runtime.InteropServices;
+using FedActors.Core.Quantization;
+using FedActors.Learning.Export;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Runners.Scripts.Evaluation;
+
+/// <summary>Checks a script's test of a model against the job and the held-out rows.</summary>
+internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
+{
+    // A script may compute in 16 bits.
+    private const double SumSlack = 0.02;
+
+    // A script may read the target in binary32.
+    private const double OutcomeSlack = 1e-4;
+
+    private readonly TargetPlan _target = job.Model.Design.Target;
+    private readonly int _rows = heldOut.Rows.Length;
+    private readonly int _outputs = Math.Max(1, job.Model.Classes.Length);
+
+    private double Unit => _target.Scale ?? 1;
+
+    private OutcomeKind Outcome => job.Model.Outcome;
+
+    /// <param name="predictions">Null if the script sent none.</param>
+    /// <param name="metrics">Null if the script sent none.</param>
+    /// <exception cref="FormatException">A file does not fit the job or the patients.</exception>
+    public Predictions Read(Stream? predictions, Stream? metrics)
+    {
+        var pairs = ReadTensors(predictions, 2L * _rows * _outputs, "predictions and outcomes");
+        var sent = ReadTensors(metrics, 4L * Metric.MaxDeclared * (_rows + 1), "values of metrics");
+        var all = ReadPairs(pairs);
+        var lost = FindLostPatients(all);
+        var values = job.Metrics.Select(one => ListValues(one, sent.GetValueOrDefault(one.Name), lost)).ToList();
+        return Remove(lost, all) with
+        {
+            Own = [.. job.Metrics.Zip(values, Add)],
+            OwnValues = [.. values],
+            Undeclared = [.. sent.Keys.Except(job.Metrics.Select(metric => metric.Name))],
+        };
+    }
+
+    private HashSet<int> FindLostPatients(Predictions all)
+    {
+        var failed = all.Answers.ToArray().Index().Where(answer => !double.IsFinite(answer.Item));
+        var lost = failed.Select(answer => heldOut.Patients[answer.Index / all.Outputs]).ToHashSet();
+        if (lost.Count > 1 && 2 * lost.Count > heldOut.Count)
+            throw new FormatException("Most patients have a prediction that is not finite.");
+        return lost;
+    }
+
+    private Predictions Remove(HashSet<int> lost, Predictions all)
+    {
+        if (lost.Count == 0)
+            return all;
+        int[] cases = [.. Enumerable.Range(0, _rows).Where(row => !lost.Contains(heldOut.Patients[row]))];
+        var rows = Array.ConvertAll(cases, row => heldOut.Rows[row]);
+        return all.Select(cases) with { TableRows = rows, Match = all.Match };
+    }
+
+    private double[] ListValues(Metric metric, double[]? sent, HashSet<int> lost)
+    {
+        if (sent is not null && sent.Length != heldOut.Count)
+            throw new FormatException($"The metric '{metric.Name}' has {sent.Length:#,0} values, but there are "
+                + $"{heldOut.Count:#,0} held-out patients, in {_rows:#,0} rows. Send one value for each patient.");
+        return [.. (sent ?? []).Where((_, patient) => !lost.Contains(patient))];
+    }
+
+    private Dictionary<string, double[]> ReadTensors(Stream? file, long maxNumbers, string content)
+    {
+        if (file is null)
+            return [];
+        var layout = Safetensors.Open(file).Layout;
+        if (layout.Length > maxNumbers)
+            throw new FormatException(
+                $"There are {layout.Length:#,0} {content}, but only {_rows:#,0} rows have held_out = 1.");
+        if (layout.Element != ElementType.Float64)
+            throw new FormatException($"The {content} are not of the type F64.");
+        var numbers = new double[layout.Length];
+        Safetensors.Read(file, layout, MemoryMarshal.AsBytes(numbers.AsSpan()));
+        return layout.Tensors.ToDictionary(one => one.Name, one => numbers[one.Offset..(one.Offset + one.Length)]);
+    }
+
+    private MetricSums Add(Metric metric, double[] values) =>
+        values.Length == 0 ? new MetricSums(metric, heldOut.Count) : MetricSums.AddValues(metric, values);
+
+    private Predictions ReadPairs(Dictionary<string, double[]> pairs)
+    {
+        var answers = pairs.GetValueOrDefault("predictions") ?? [];
+        var outcomes = pairs.GetValueOrDefault("outcomes") ?? [];
+        if (Outcome == OutcomeKind.Nothing && answers.Length > 0)
+            throw new FormatException("There are predictions, but the job has no target. Name one, or send metrics.");
+        try
+        {
+            var truth = CreateOutcomes(outcomes);
+            if (truth.Rows != _rows && pairs.Count > 0)
+                throw new FormatException(
+                    $"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1.");
+            return new Predictions(CheckAnswers(answers, truth.Rows), truth)
+            {
+                Patients = heldOut.Patients,
+                TableRows = heldOut.Rows,
+                Match = Compare(truth),
+            };
+        }
+        catch (ArgumentException e)
+        {
+            throw new FormatException(e.Message);
+        }
+    }
+
+    private Outcomes CreateOutcomes(double[] outcomes) => Outcome switch
+    {
+        OutcomeKind.Binary => Outcomes.Binary(outcomes),
+        OutcomeKind.Class => Outcomes.Class(outcomes, _outputs),
+        OutcomeKind.Labels => Outcomes.SeveralLabels(outcomes, _outputs),
+        OutcomeKind.Real => Outcomes.Real(Scale(outcomes), Unit),
+        _ => Outcomes.None(0),
+    };
+
+    private double[] CheckAnswers(double[] answers, int rows)
+    {
+        answers = Array.ConvertAll(answers, answer => double.IsFinite(answer) ? answer : double.NaN);
+        if (Outcome == OutcomeKind.Real)
+            return Scale(answers);
+        if (Outcome == OutcomeKind.Class && answers.Length == rows)
+            answers = [.. answers.SelectMany(SpreadOverClasses)];
+        if (answers.Any(answer => answer is < 0 or > 1))
+            throw new FormatException(
+                "A prediction is not a probability between 0 and 1. Does the script need a sigmoid or a softmax?");
+        if (Outcome == OutcomeKind.Class && answers.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > SumSlack))
+            throw new FormatException("The probabilities of a row's classes do not add up to 1.");
+        return answers;
+    }
+
+    // One number for a row names its class. Of two classes, it is the probability of the second.
+    private IEnumerable<double> SpreadOverClasses(double answer)
+    {
+        if (_outputs == 2)
+            return [1 - answer, answer];
+        return double.IsNaN(answer)
+            ? Enumerable.Repeat(answer, _outputs)
+            : Enumerable.Range(0, _outputs).Select(k => k == answer ? 1.0 : 0);
+    }
+
+    private double[] Scale(double[] numbers) =>
+        Array.ConvertAll(numbers, number => (number - (_target.Centre ?? 0)) / Unit);
+
+    private OutcomeMatch Compare(Outcomes sent)
+    {
+        if (sent.Rows == 0)
+            return OutcomeMatch.SameRows;
+        var expected = _target.ReadOutcomes(heldOut, "job.target").Labels.ToArray();
+        var found = sent.Labels.ToArray();
+        if (AreEqual(expected, found))
+            return OutcomeMatch.SameRows;
+        if (heldOut.HasSeveralRows)
+            throw new FormatException("The outcomes are not those of the held-out rows, in the order of patients.csv. "
+                + "Patients with several rows need this order. Do not shuffle the held-out rows.");
+        return AreEqual(expected.Order(), found.Order()) ? OutcomeMatch.OtherOrder : OutcomeMatch.OtherValues;
+    }
+
+    private static bool AreEqual(IEnumerable<double> expected, IEnumerable<double> found) =>
+        expected.Zip(found, (one, other) => Math.Abs(one - other) <= OutcomeSlack).All(isEqual => isEqual);
+}

@@ -1,0 +1,63 @@
+//  The lasting folders of a trainer's jobs
+//      jobs/NAME-PLANHASH is the one place where a script keeps files from round to round, and across restarts.
+//      jobs/NAME-PLANHASH.used has the time of the job's last task. The script cannot change this file.
+//  Privacy:  the name has the whole hash of the job. So no job gets the files of another.
+//  Deletion: 30 days after the job's last task, by the confirmed time. See WorkFolderSweep.
+
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Identity;
+using FedActors.Runners.Processes;
+
+namespace FedActors.Runners.Scripts.Folders;
+
+/// <summary>Keeps one writable folder for each job of a training script.</summary>
+internal static class JobFolders
+{
+    /// <summary>The folder in the trainer's folder that holds the folders of all jobs.</summary>
+    public const string Jobs = "jobs";
+
+    private const string Used = ".used";
+
+    /// <summary>The job's folder, relative to the trainer's folder.</summary>
+    public static string Name(ITableModel job)
+    {
+        var name = HospitalId.IsPlain(job.Job.Name) ? job.Job.Name : "job";
+        return $"{Jobs}/{name}-{job.Hash}";
+    }
+
+    /// <summary>When the last task in a trainer's folder began, in UTC; null if there was none.</summary>
+    public static DateTime? FindLastUse(string trainer)
+    {
+        var jobs = new DirectoryInfo(Path.Combine(trainer, Jobs));
+        if (!jobs.Exists)
+            return null;
+        return jobs.GetFiles($"*{Used}").Max(mark => (DateTime?)mark.LastWriteTimeUtc);
+    }
+
+    /// <summary>Creates the job's folder if necessary, and keeps it for 30 more days.</summary>
+    public static void Use(string trainer, string name, DateTimeOffset now)
+    {
+        var folder = Path.Combine(trainer, name);
+        Directory.CreateDirectory(folder);
+        File.WriteAllBytes(folder + Used, []);
+        File.SetLastWriteTimeUtc(folder + Used, now.UtcDateTime);
+    }
+
+    /// <summary>Replaces a folder with a new trainer's folder that has only the lasting files of another one.</summary>
+    public static async Task CopyAsync(string trainer, string copy)
+    {
+        await FileCleanup.RenewAsync(copy);
+        var jobs = Directory.CreateDirectory(Path.Combine(trainer, Jobs));
+        var below = new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        foreach (var entry in jobs.EnumerateFileSystemInfos("*", below))
+        {
+            var target = Path.Combine(copy, Path.GetRelativePath(trainer, entry.FullName));
+            Directory.CreateDirectory(entry is FileInfo ? Path.GetDirectoryName(target)! : target);
+            (entry as FileInfo)?.CopyTo(target);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+using System.IO.Compression;
+
+namespace FedActors.Runners.Scripts.Folders;
+
+/// <summary>The files in the zip archives of the data folders. Scans are often delivered in this way.</summary>
+internal sealed class ZippedFiles(IEnumerable<string> folders)
+{
+    private static readonly uint[] Remainders = [.. Enumerable.Range(0, 256).Select(Divide)];
+
+    // The archive of each name; null if several archives of one folder have the name.
+    private Dictionary<string, string?> Archives => field ??= Index();
+
+    /// <summary>The archive that holds a file; null if none does, or if two could be meant.</summary>
+    public string? FindArchive(string name) => Archives.GetValueOrDefault(name);
+
+    /// <summary>Unpacks some files of an archive into a folder. Files that are there already stay. A damaged file is
+    /// left out, as an unreadable one is: it must not stop the training on all other files.</summary>
+    /// <param name="names">Relative names that do not leave the folder.</param>
+    /// <exception cref="IOException">The archive cannot be opened any more, or the disk is full.</exception>
+    public static void Unpack(string archive, IEnumerable<string> names, string folder, OpenArchives open)
+    {
+        var changed = File.GetLastWriteTimeUtc(archive);
+        var zip = open.Open(archive);
+        foreach (var entry in names.Select(zip.GetEntry).OfType<ZipArchiveEntry>())
+        {
+            var copy = new FileInfo(Path.Combine(folder, entry.FullName));
+            if (copy.Exists && copy.Length == entry.Length && copy.LastWriteTimeUtc == changed)
+                continue;
+            copy.Directory!.Create();
+            // The old file may be a hard link to a patient's original.
+            copy.Delete();
+            if (TryExtract(entry, copy.FullName))
+                copy.LastWriteTimeUtc = changed;
+            else
+                copy.Delete();
+        }
+    }
+
+    /// <summary>The content of one file.</summary>
+    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    public static byte[] Read(ZipArchiveEntry entry)
+    {
+        using var stream = entry.Open();
+        var content = new byte[entry.Length];
+        stream.ReadExactly(content);
+        return ComputeChecksum(new MemoryStream(content)) == entry.Crc32 ? content : throw new InvalidDataException();
+    }
+
+    private static bool TryExtract(ZipArchiveEntry entry, string path)
+    {
+        try
+        {
+            entry.ExtractToFile(path);
+            using var copy = File.OpenRead(path);
+            return ComputeChecksum(copy) == entry.Crc32;
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    // CRC-32 as in RFC 1952, section 8. ZipArchive does not check it.
+    private static uint ComputeChecksum(Stream file)
+    {
+        var buffer = new byte[1 << 14];
+        var crc = uint.MaxValue;
+        for (int length; (length = file.Read(buffer)) > 0;)
+        {
+            foreach (var value in buffer.AsSpan(0, length))
+                crc = Remainders[(byte)(crc ^ value)] ^ crc >> 8;
+        }
+        return ~crc;
+    }
+
+    private static uint Divide(int value) =>
+        Enumerable.Range(0, 8).Aggregate((uint)value, (rest, _) => rest % 2 == 1 ? 0xEDB88320 ^ rest >> 1 : rest >> 1);
+
+    private Dictionary<string, string?> Index()
+    {
+        var all = new Dictionary<string, string?>();
+        foreach (var folder in folders.Where(Directory.Exists))
+        {
+            var entries = Directory.EnumerateFiles(folder, "*.zip")
+                .SelectMany(archive => ListNames(archive).Select(name => KeyValuePair.Create(name, archive)));
+            foreach (var same in entries.GroupBy(entry => entry.Key, entry => entry.Value))
+                all.TryAdd(same.Key, same.Count() == 1 ? same.First() : null);
+        }
+        return all;
+    }
+
+    // The files of an unreadable archive count as missing.
+    private static List<string> ListNames(string archive)
+    {
+        using var zip = Open(archive);
+        return [.. zip?.Entries.Where(entry => entry.Name.Length > 0).Select(entry => entry.FullName) ?? []];
+    }
+
+    /// <summary>Null if the archive cannot be read.</summary>
+    public static ZipArchive? Open(string archive)
+    {
+        ZipArchive? zip = null;
+        try
+        {
+            zip = ZipFile.OpenRead(archive);
+            _ = zip.Entries;                                                    // reads the archive's directory
+            return zip;
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            zip?.Dispose();
+            return null;
+        }
+    }
+}

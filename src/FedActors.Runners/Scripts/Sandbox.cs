@@ -1,0 +1,174 @@
+//  What a training program can reach on Linux
+//      Bubblewrap (bwrap) starts it with its own network, processes and folders. The program sees the system's
+//      programs, its Python environment, the trainer's folder and the folders that the hospital's settings name. It
+//      writes to the copy of its files, its results, its job's folder and a scratch folder. It sees nothing else: no
+//      keys, no ledgers, no other patients, no other jobs, no home folders.
+//  Kernel:   the program cannot create user namespaces, and SystemCallFilter refuses calls that it does not need.
+//  Source:   github.com/containers/bubblewrap
+
+using System.ComponentModel;
+using System.Diagnostics;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Folders;
+
+namespace FedActors.Runners.Scripts;
+
+/// <summary>Puts a command into a sandbox.</summary>
+internal static class Sandbox
+{
+    /// <summary>The trainer's folder, as the program sees it.</summary>
+    public const string Folder = "/trainer";
+
+    /// <summary>The scratch folder, as the program sees it.</summary>
+    public const string Scratch = "/tmp";
+
+    private const string SharedMemory = "/dev/shm";
+    private const string FilterFile = "system-calls.bpf";
+
+    private static readonly string[] Links = ["bin", "sbin", "lib", "lib32", "lib64"];
+
+    // Nothing else of /etc: it can contain the node's settings.
+    private static readonly string[] Settings =
+    [
+        "ld.so.cache", "ld.so.conf", "ld.so.conf.d", "alternatives", "passwd", "group", "nsswitch.conf",
+        "localtime", "fonts", "python3", "OpenCL",
+    ];
+
+    // Bubblewrap has these options from version 0.8. Some containers do not allow the first two.
+    private static readonly string[] NoNamespaces = ["--unshare-user", "--disable-userns"];
+    private static readonly Lazy<bool> Works = new(() => OperatingSystem.IsLinux() && Try([]));
+    private static readonly Lazy<bool> DisablesNamespaces = new(() => Try(NoNamespaces));
+    private static readonly Lazy<bool> SizesFolders = new(() => Try(["--size", "4096", "--tmpfs", SharedMemory]));
+    private static readonly Lazy<bool> FiltersCalls = new(TryFilter);
+
+    /// <summary>Whether this machine can run a program in a sandbox.</summary>
+    public static bool IsHere => Works.Value;
+
+    /// <summary>Tells the hospital what this machine's sandbox lacks; null if that affects no job.</summary>
+    public static string? DescribeGap(PythonEnvironment environment)
+    {
+        if (!IsHere && !environment.RequiresSandbox)
+            return $"Jobs in the environment '{environment.Name}' are not isolated, because bubblewrap (bwrap) is "
+                + "missing or does not work here. A script can use the network, and can read and change all that the "
+                + "node's user can: keys, privacy ledger, other patients.";
+        if (!IsHere || FiltersCalls.Value)
+            return null;
+        var gap = $"The sandbox of the environment '{environment.Name}' filters no system calls, because seccomp does "
+            + "not work here.";
+        return DisablesNamespaces.Value ? gap : $"{gap} A script can also create user namespaces.";
+    }
+
+    /// <summary>The command line that runs a script in a sandbox.</summary>
+    /// <param name="folder">The trainer's folder.</param>
+    public static string[] Around(PythonEnvironment environment, ScriptJob job, string folder) => Around(
+        environment, [environment.Python, job.Script.Run], ListFolders(folder, job), Path.Combine(folder, FilterFile));
+
+    /// <summary>The command line that runs a command in a sandbox.</summary>
+    /// <param name="folders">Options of bubblewrap that add what the command sees beside its environment.</param>
+    /// <param name="filterFile">Is overwritten. The sandbox reads it at its start.</param>
+    public static string[] Around(
+        PythonEnvironment environment, IEnumerable<string> command, IEnumerable<string> folders, string filterFile)
+    {
+        List<string> line = [.. System()];
+        if (DisablesNamespaces.Value)
+            line.AddRange(NoNamespaces);
+        if (environment.Gpus > 0)
+            line.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device));
+        // Files in these folders would use memory that no process maps.
+        if (SizesFolders.Value)
+            line.AddRange(["--size", $"{ProcessLimits.ChooseMemory(environment)}"]);
+        line.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. folders]);
+        foreach (var path in PlacesOf(environment.Python).Append(PythonEnvironment.Modules).Concat(environment.Reads))
+            line.AddRange(["--ro-bind", path, path]);
+        line.AddRange(["--remount-ro", "/"]);
+        string[] limited = [.. ProcessLimits.LimitProcesses(environment), .. command];
+        return FiltersCalls.Value ? AddFilter(line, limited, filterFile) : [.. line, "--", .. limited];
+    }
+
+    private static IEnumerable<string> ListFolders(string folder, ScriptJob job) =>
+    [
+        "--bind", Path.Combine(folder, ScriptProcess.Scratch), Scratch,
+        "--ro-bind", folder, Folder,
+        .. ScriptProcess.Writable.SelectMany(name =>
+            new[] { "--bind", Path.Combine(folder, name), $"{Folder}/{name}" }),
+        // An empty folder hides the folders of the other jobs.
+        "--tmpfs", $"{Folder}/{JobFolders.Jobs}",
+        "--bind", Path.Combine(folder, job.Folder), $"{Folder}/{job.Folder}",
+        "--remount-ro", $"{Folder}/{JobFolders.Jobs}",
+        "--chdir", $"{Folder}/{ScriptProcess.Copy}",
+    ];
+
+    // Bubblewrap reads its filter from an open file. A shell opens the file, and then becomes bubblewrap.
+    private static string[] AddFilter(IEnumerable<string> sandbox, string[] command, string file)
+    {
+        File.WriteAllBytes(file, SystemCallFilter.Build());
+        return ["sh", "-c", "exec \"$@\" 3< \"$0\"", file, .. sandbox, "--seccomp", "3", "--", .. command];
+    }
+
+    private static IEnumerable<string> System() =>
+    [
+        "bwrap", "--unshare-all", "--cap-drop", "ALL", "--ro-bind", "/usr", "/usr",
+        .. Links.Select(name => new DirectoryInfo($"/{name}")).Where(folder => folder.Exists).SelectMany(folder =>
+            folder.LinkTarget is { } target
+                ? new[] { "--symlink", target, folder.FullName }
+                : ["--ro-bind", folder.FullName, folder.FullName]),
+        .. Settings.SelectMany(name => new[] { "--ro-bind-try", $"/etc/{name}", $"/etc/{name}" }),
+        "--ro-bind-try", "/sys", "/sys", "--proc", "/proc", "--dev", "/dev",
+    ];
+
+    private static string[] Device(string path) => ["--dev-bind", path, path];
+
+    // The environments that a command belongs to: a virtual environment, and the Python that it was made from.
+    private static IEnumerable<string> PlacesOf(string command)
+    {
+        FileSystemInfo? file = Path.IsPathRooted(command) ? new FileInfo(command) : null;
+        for (; file is not null; file = file.ResolveLinkTarget(returnFinalTarget: false))
+        {
+            var prefix = Path.GetDirectoryName(Path.GetDirectoryName(file.FullName));
+            if (!file.FullName.StartsWith("/usr/", StringComparison.Ordinal))
+                yield return prefix is not null && IsEnvironment(prefix) ? prefix : file.FullName;
+        }
+    }
+
+    // A home folder can also have a folder bin.
+    private static bool IsEnvironment(string prefix) =>
+        File.Exists(Path.Combine(prefix, "pyvenv.cfg")) || Directory.Exists(Path.Combine(prefix, "conda-meta"))
+        || Directory.Exists(Path.Combine(prefix, "shims"))
+        || Directory.Exists(Path.Combine(prefix, "lib"))
+            && Directory.EnumerateDirectories(Path.Combine(prefix, "lib"), "python3*").Any();
+
+    private static bool Try(string[] options) => Succeeds([.. System(), .. options, "--", "true"]);
+
+    private static bool TryFilter()
+    {
+        if (!SystemCallFilter.IsKnown)
+            return false;
+        try
+        {
+            var file = Path.GetTempFileName();
+            var works = Succeeds(AddFilter(System(), ["true"], file));
+            File.Delete(file);
+            return works;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;                                                       // DescribeGap tells the hospital
+        }
+    }
+
+    private static bool Succeeds(string[] line)
+    {
+        try
+        {
+            var start = new ProcessStartInfo(line[0], line[1..]) { RedirectStandardError = true };
+            using var test = ChildProcess.Start(start);
+            test.StandardError.ReadToEnd();
+            test.WaitForExit();
+            return test.ExitCode == 0;
+        }
+        catch (Win32Exception)
+        {
+            return false;                                                       // not installed
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//  The processes of a training script
+//      The script is the first of its own process group, and in a sandbox also of its own process namespace. Without a
+//      sandbox, a child that left the group is known by the variable FEDACTORS_TRAINER. So the script ends with all of
+//      its children. It can outlive the node: a small file tells the next node its number and its start time.
+
+using System.Diagnostics;
+using System.Text;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Folders;
+
+namespace FedActors.Runners.Scripts;
+
+/// <summary>A running training script.</summary>
+internal sealed class ScriptProcess
+{
+    /// <summary>Folders in the trainer's folder.</summary>
+    public const string Copy = "script", Tasks = "tasks", Results = "results", Data = "data", Scratch = "scratch";
+    public const string TestData = "test-data";
+
+    /// <summary>The folder for messages as files.</summary>
+    public const string Lines = "lines";
+
+    /// <summary>The script's output.</summary>
+    public const string LogFile = "log.txt";
+
+    private const string Variable = "FEDACTORS_TRAINER";
+    private const string RecordFile = "process";
+    private const long MaxLogLength = 10_000_000;                                 // bytes
+    private static readonly TimeSpan CheckLog = TimeSpan.FromSeconds(2);
+
+    // exec keeps the number of the process, so that the record is right from the first moment. With the highest
+    // score, the kernel ends the script before the node if the machine has no memory left.
+    private const string Shell = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
+        + $"cat /proc/$$/stat > \"$0/{RecordFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
+
+    private readonly Process _process;
+    private readonly string _folder;
+    private readonly GpuLock? _gpus;
+
+    private ScriptProcess(Process process, string folder, GpuLock? gpus)
+    {
+        _process = process;
+        _folder = folder;
+        _gpus = gpus;
+        _ = KeepLogShortAsync();
+    }
+
+    /// <summary>The folders of the trainer's folder that the script of each job can write to.</summary>
+    public static string[] Writable { get; } = [Copy, Results, Lines];
+
+    public bool HasExited => _process.HasExited;
+
+    /// <summary>How the script ended, for a log.</summary>
+    public string End
+    {
+        get
+        {
+            try
+            {
+                return $"ended with code {_process.ExitCode}";
+            }
+            catch (InvalidOperationException)
+            {
+                return "ended";                                                 // an earlier node started it
+            }
+        }
+    }
+
+    /// <summary>FA-4057 if the node has ended the script because of a limit; else null.</summary>
+    public Fault? BrokenLimit { get; private set; }
+
+    /// <summary>Starts a job's script in a new copy of its files, as soon as it has its GPUs.</summary>
+    /// <exception cref="IOException">A file cannot be copied.</exception>
+    public static async Task<ScriptProcess> StartAsync(
+        ScriptJob job, ScriptWorkspace workspace, CancellationToken cancellationToken)
+    {
+        foreach (var name in (string[])[.. Writable, Tasks, Scratch, job.Folder])
+            Directory.CreateDirectory(Path.Combine(workspace.Folder, name));
+        await CopyFilesAsync(job, workspace);
+        var environment =
+            workspace.Environment with { Python = workspace.Environment.FindPython() ?? workspace.Environment.Python };
+        var gpus = environment.Gpus == 0
+            ? null
+            : await GpuLock.TakeAsync(environment.Gpus, workspace.Gpus, cancellationToken);
+        return Start(job, environment, workspace.Folder, gpus);
+    }
+
+    private static async Task CopyFilesAsync(ScriptJob job, ScriptWorkspace workspace)
+    {
+        var folder = Path.Combine(workspace.Folder, Copy);
+        await FileCleanup.RenewAsync(folder);
+        foreach (var file in job.Files)
+        {
+            var copy = new FileInfo(Path.Combine(folder, ScriptFiles.PathOf(file)));
+            copy.Directory!.Create();
+            var content = workspace.ReadFile(file) ?? throw new IOException($"'{file.Name}' is missing or damaged.");
+            await File.WriteAllBytesAsync(copy.FullName, content);
+        }
+    }
+
+    private static ScriptProcess Start(ScriptJob job, PythonEnvironment environment, string folder, GpuLock? gpus)
+    {
+        var line = Sandbox.IsHere ? Sandbox.Around(environment, job, folder) : [environment.Python, job.Script.Run];
+        if (!OperatingSystem.IsWindows())
+            line = ["sh", "-c", Shell, folder, .. line];
+        if (OperatingSystem.IsLinux())
+            line = ["setsid", .. line];
+        var start = new ProcessStartInfo(line[0], line[1..]);
+        start.WorkingDirectory = Path.Combine(folder, Copy);
+        environment.SetVariables(start.Environment, gpus);
+        SetFolders(start.Environment, folder);
+        var process = gpus is null ? StartChild() : gpus.Start(StartChild);
+        var running = new ScriptProcess(process, folder, gpus);
+        running.Watch(environment);
+        return running;
+
+        Process StartChild() => ChildProcess.Start(start);
+    }
+
+    /// <summary>From now on, ends the script if it exceeds the limits of its environment.</summary>
+    public void Watch(PythonEnvironment environment)
+    {
+        if (OperatingSystem.IsLinux())
+            _ = WatchAsync(environment);
+    }
+
+    /// <summary>Whether a node has started a script in this folder, and has not ended it.</summary>
+    public static bool HasRecord(string folder) => File.Exists(Path.Combine(folder, RecordFile));
+
+    /// <summary>The script that an earlier node started in this folder, if it still runs.</summary>
+    public static ScriptProcess? Find(string folder)
+    {
+        if (ProcessStatus.Read(Path.Combine(folder, RecordFile)) is not { } recorded)
+            return null;
+        var found = ProcessStatus.Read($"/proc/{recorded.Id}/stat");
+        if (found is null || found.HasEnded || found.Start != recorded.Start)
+            return null;
+        try
+        {
+            return new ScriptProcess(Process.GetProcessById(found.Id), folder, null);
+        }
+        catch (ArgumentException)
+        {
+            return null;                                                        // it ended just now
+        }
+    }
+
+    /// <summary>Waits for the script to end. Then ends it and all of its children.</summary>
+    /// <param name="timeout">How long to wait.</param>
+    public async Task EndAsync(TimeSpan timeout)
+    {
+        using var limit = new CancellationTokenSource(timeout);
+        await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        ChildProcess.Kill(_process, leadsGroup: Sandbox.IsHere);
+        // Children whose parent ended. Their memory, also on a GPU, is free only once they are gone.
+        while (OperatingSystem.IsLinux() && Left().ToList() is { Count: > 0 } left)
+        {
+            left.ForEach(ChildProcess.Kill);
+            await Task.Delay(10);
+        }
+        _gpus?.Dispose();
+        File.Delete(Path.Combine(_folder, RecordFile));
+    }
+
+    /// <summary>The end of what scripts in a folder have printed. It can contain values of patients.</summary>
+    public static string ReadOutput(string folder)
+    {
+        using var log = UntrustedFiles.Open(Path.Combine(folder, LogFile));
+        if (log is null)
+            return "";
+        var end = new byte[Math.Min(log.Length, 1 << 16)];
+        log.Position = log.Length - end.Length;
+        return Encoding.UTF8.GetString(end, 0, log.Read(end));
+    }
+
+    // Also while the script waits for a task.
+    private async Task KeepLogShortAsync()
+    {
+        while (!_process.HasExited)
+        {
+            try
+            {
+                var log = new FileInfo(Path.Combine(_folder, LogFile));
+                if (log.Exists && log.Length > MaxLogLength)
+                    File.WriteAllText(log.FullName, "Older lines were removed.\n");
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The folder was deleted, or the disk is full. Look again later.
+            }
+            await Task.Delay(CheckLog);
+        }
+    }
+
+    // A container may never collect processes that ended.
+    private IEnumerable<int> Left() => ProcessStatus.ListAll()
+        .Where(process => !process.HasEnded && (process.Group == _process.Id || HasOwnVariable(process)))
+        .Select(process => process.Id);
+
+    private bool HasOwnVariable(ProcessStatus process)
+    {
+        try
+        {
+            var variables = File.ReadAllText($"/proc/{process.Id}/environ");
+            return variables.Contains($"{Variable}={_folder}\0", StringComparison.Ordinal);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;                                                       // it ended, or has another user
+        }
+    }
+
+    private async Task WatchAsync(PythonEnvironment environment)
+    {
+        var tree = new ProcessTree(_process.Id);
+        while (BrokenLimit is null)
+        {
+            await Task.Delay(ProcessLimits.Interval);
+            if (_process.HasExited)
+                return;
+            var processes = tree.List();
+            BrokenLimit = ProcessLimits.Check(environment, processes);
+            if (BrokenLimit is not null)
+                processes.ForEach(process => ChildProcess.Kill(process.Id));
+        }
+    }
+
+    private static void SetFolders(IDictionary<string, string?> variables, string folder)
+    {
+        variables["HOME"] = variables["TMPDIR"] = Sandbox.IsHere ? Sandbox.Scratch : Path.Combine(folder, Scratch);
+        variables[Variable] = Sandbox.IsHere ? Sandbox.Folder : folder;
+    }
+}

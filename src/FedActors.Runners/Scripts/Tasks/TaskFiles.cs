@@ -1,0 +1,158 @@
+//  The files of a task
+//      tasks/ID: weights.safetensors from the node. The script can only read it.
+//      results:  ID.safetensors, the script's test of the model and, as the last, ID.json from the script.
+//      A finished task survives a restart of the node and of the script.
+//  Trust:    the script can put anything into results, also links and pipes. So the node writes nothing there, opens
+//            only regular files, and there is no folder on the way that the script could replace.
+
+using System.Numerics;
+using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using FedActors.Core.Quantization;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Evaluation;
+using FedActors.Runners.Scripts.Folders;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Runners.Scripts.Tasks;
+
+/// <summary>The files of one task.</summary>
+/// <param name="Root">The trainer's folder.</param>
+internal sealed record TaskFiles(string Root, string Id)
+{
+    private const string Weights = "weights.safetensors";
+    private const string Result = ".safetensors";
+    private const string Tested = ".predictions.safetensors";
+    private const string Measured = ".metrics.safetensors";
+    private const string Images = ".images.json";
+    private const string Done = ".json";
+    private const int MaxImageBytes = 32 << 20;
+
+    /// <summary>The task's folder.</summary>
+    private string Folder => Path.Combine(Root, ScriptProcess.Tasks, Id);
+
+    /// <summary>Whether a script can have begun the task.</summary>
+    public bool IsThere => File.Exists(PathOf(Weights));
+
+    /// <summary>Whether the script has finished the task.</summary>
+    public bool IsDone => File.Exists(ResultOf(Done));
+
+    public void Write(ScriptTask task)
+    {
+        Directory.CreateDirectory(Folder);
+        File.Delete(PathOf(Weights + ".part"));
+        using (var file =
+            new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
+            Safetensors.Write(file, task.Job.Model.Layout, task.Model.Span);
+        File.Move(PathOf(Weights + ".part"), PathOf(Weights), overwrite: true);
+    }
+
+    /// <summary>Reads the script's trained model.</summary>
+    /// <param name="patients">Says how many patients there are to train on. The script may not claim more.</param>
+    /// <param name="update">Overwritten with result - model. No copy of either is made.</param>
+    /// <exception cref="FormatException">The result does not fit the model, or is not finite.</exception>
+    public TrainingResult ReadResult(
+        ModelLayout layout, ReadOnlySpan<byte> model, Span<byte> update, PatientFolder patients)
+    {
+        using (var file = Open(Result))
+            Safetensors.Read(file, layout, update);
+        var isFinite = layout.Element == ElementType.Float64
+            ? Subtract(MemoryMarshal.Cast<byte, double>(model), MemoryMarshal.Cast<byte, double>(update))
+            : Subtract(MemoryMarshal.Cast<byte, float>(model), MemoryMarshal.Cast<byte, float>(update));
+        if (!isFinite)
+            throw new FormatException("The weights are not finite.");
+        var said = ReadMessage();
+        return said is { Patients: >= 0 and var trained }
+            ? new TrainingResult(Math.Min(trained, patients.TrainedRows), said.Loss ?? double.PositiveInfinity)
+            : throw new FormatException("The number of patients is missing.");
+    }
+
+    /// <summary>Reads the weights that the script sent back, in the layout's type.</summary>
+    /// <exception cref="FormatException">The result does not fit the model.</exception>
+    public byte[] ReadWeights(ModelLayout layout)
+    {
+        var weights = new byte[layout.Element.Size() * layout.Length];
+        using var file = Open(Result);
+        Safetensors.Read(file, layout, weights);
+        return weights;
+    }
+
+    /// <summary>Reads images for people. There are none if the script drew none.</summary>
+    /// <exception cref="FormatException">An image is not a PNG file, or the images are too large.</exception>
+    public IReadOnlyList<ScriptPicture> ReadImages()
+    {
+        if (!File.Exists(ResultOf(Images)))
+            return [];
+        using var file = Open(Images);
+        if (file.Length > MaxImageBytes)
+            throw new FormatException($"The pictures take more than {MaxImageBytes >> 20} MB.");
+        var images = JsonSerializer.Deserialize<ScriptPicture?[]>(file, JsonSerializerOptions.Web) ?? [];
+        if (!Array.TrueForAll(images, image => image is { Image: [] or [0x89, (byte)'P', (byte)'N', (byte)'G', ..] }))
+            throw new FormatException("A picture is not a PNG file.");
+        return images!;
+    }
+
+    /// <summary>What the script found for the task's model on held-out patients. It may have sent nothing.</summary>
+    /// <exception cref="FormatException">The predictions or metrics do not fit the job.</exception>
+    public Predictions ReadPredictions(ScriptJob job, PatientFolder patients)
+    {
+        using var predictions = File.Exists(ResultOf(Tested)) ? Open(Tested) : null;
+        using var metrics = File.Exists(ResultOf(Measured)) ? Open(Measured) : null;
+        return new ScriptEvaluation(job, patients.HeldOut).Read(predictions, metrics);
+    }
+
+    /// <summary>Deletes the task and its result.</summary>
+    public async Task DeleteAsync()
+    {
+        foreach (var ending in (string[])[Done, Result, Tested, Measured, Images])
+        {
+            // A script can put a folder there. The folder is deleted before the next script starts.
+            if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)
+                File.Delete(ResultOf(ending));
+        }
+        await FileCleanup.DeleteAsync(Folder);
+    }
+
+    /// <summary>Deletes older tasks. A test keeps the round's training, because the hub may repeat the round.</summary>
+    public async Task DeleteOthersAsync()
+    {
+        var isTest = Id.StartsWith(ScriptTask.TestPrefix, StringComparison.Ordinal);
+        var pattern = isTest ? $"{ScriptTask.TestPrefix}*" : "*";
+        var tasks = Directory.CreateDirectory(Path.Combine(Root, ScriptProcess.Tasks));
+        foreach (var old in tasks.EnumerateDirectories(pattern).Where(old => old.Name != Id))
+            await new TaskFiles(Root, old.Name).DeleteAsync();
+    }
+
+    private ScriptMessage? ReadMessage()
+    {
+        using var done = Open(Done);
+        return done.Length <= ScriptMessage.Longest
+            ? JsonSerializer.Deserialize<ScriptMessage>(done, JsonSerializerOptions.Web)
+            : null;
+    }
+
+    private string PathOf(string name) => Path.Combine(Folder, name);
+
+    private string ResultOf(string ending) => Path.Combine(Root, ScriptProcess.Results, Id + ending);
+
+    private FileStream Open(string ending) =>
+        UntrustedFiles.Open(ResultOf(ending)) ?? throw new FormatException($"The result has no file ID{ending}.");
+
+    // Piece by piece, so that each number comes from memory once.
+    private static bool Subtract<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>
+    {
+        const int piece = 1 << 14;
+        var isFinite = true;
+        for (var start = 0; start < update.Length; start += piece)
+        {
+            var part = update.Slice(start, Math.Min(piece, update.Length - start));
+            TensorPrimitives.Subtract(part, model.Slice(start, part.Length), part);
+            isFinite &= TensorPrimitives.IsFiniteAll<T>(part);
+        }
+        return isFinite;
+    }
+}

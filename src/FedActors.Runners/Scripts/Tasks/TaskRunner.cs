@@ -1,0 +1,198 @@
+//  The tasks of a script
+//      Write the task -> start the script -> follow its progress -> read the result.
+//  Restart:  a task's name follows from its content. So a finished task is not done again, and a script that still
+//            works on the task goes on, whether the node crashed or the hub repeats the round.
+//  Faults:   a script that ends early, hangs or returns nonsense is ended with all of its children. The task gets a
+//            second process. If this one fails too, the hospital leaves the round. Only its own log tells why.
+//  Patients: the folder holds a copy of them. It is deleted when the job closes, or a day after the last task.
+//            A job's lasting folder stays longer: see JobFolders.
+//  Protocol: docs/trainers.md
+
+using System.Text.Json;
+using FedActors.Protocol.Faults;
+using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Folders;
+
+namespace FedActors.Runners.Scripts.Tasks;
+
+/// <summary>Lets a script do one task at a time, and cleans its folder between tasks.</summary>
+internal sealed class TaskRunner : IAsyncDisposable
+{
+    private readonly ScriptWorkspace _workspace;
+    private readonly ScriptFaults _faults;
+    private readonly ScriptSession _session;
+    private readonly PatientTables _tables;
+    private readonly ITimer _idle;
+    private readonly ITimer _unused;
+    private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
+    private readonly CancellationTokenSource _closing = new();
+
+    public TaskRunner(ScriptWorkspace workspace, ScriptFaults faults)
+    {
+        _workspace = workspace;
+        _faults = faults;
+        _session = new ScriptSession(workspace, faults);
+        _tables = new PatientTables(workspace.Folder);
+        _idle = workspace.Clock.CreateTimer(_ => _session.BeginStop("There is no further task."), null, Never, Never);
+        _unused = workspace.Clock.CreateTimer(_ => _ = RestAsync(), null, FindTimeToKeepPatients(), Never);
+    }
+
+    private static TimeSpan Never => Timeout.InfiniteTimeSpan;
+
+    /// <inheritdoc cref="ScriptSession.WasRestarted"/>
+    public bool WasRestarted => _session.WasRestarted;
+
+    /// <summary>Does a task, unless it is done already, and reads the script's result.</summary>
+    /// <exception cref="HospitalFailedException">The task has failed, or the folder cannot be used.</exception>
+    public async Task<T> RunAsync<T>(
+        ScriptTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken cancellationToken)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using var lease = await SemaphoreLease.TakeAsync(_turn, either.Token);
+        _idle.Change(Never, Never);
+        _unused.Change(Never, Never);
+        try
+        {
+            Directory.CreateDirectory(_workspace.Folder);
+            if (_workspace.HasDryRun)
+                await DryRun.RunAsync(task.Job, _workspace, _faults, either.Token);
+            return await TryTwiceAsync(task, () => TryAsync(task, patients, read, either.Token));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Fail(task, _faults.DescribeUnusableFolder(e));
+        }
+        finally
+        {
+            // The hub may repeat the round, or begin the next one. If no task follows, stop the script.
+            _idle.Change(_workspace.Environment.Timeout, Never);
+            _unused.Change(WorkFolder.PatientsKeptFor, Never);
+        }
+    }
+
+    /// <summary>Logs the cause of a task's failure, and returns what the job's author may learn of it.</summary>
+    public HospitalFailedException Fail(ScriptTask task, Fault cause)
+    {
+        _workspace.Log($"{cause}");
+        return new HospitalFailedException(_faults.DescribeForAuthor(cause, task));
+    }
+
+    /// <summary>The next task writes its patients again.</summary>
+    public void ForgetPatients() => _tables.Forget();
+
+    /// <summary>Ends the script until there is a task again. Its patients and its last result stay.</summary>
+    public Task EndScriptAsync() => CleanAsync(() => _session.StopAsync("Another job needs the machine."));
+
+    /// <inheritdoc cref="ScriptTrainer.RestAsync"/>
+    public Task RestAsync() => CleanAsync(ForgetJobAsync);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _closing.CancelAsync();
+        // A running task could start another script.
+        using var lease = await SemaphoreLease.TakeAsync(_turn, CancellationToken.None);
+        await _idle.DisposeAsync();
+        await _unused.DisposeAsync();
+        await _session.CloseAsync("The node stops.");
+    }
+
+    private async Task<T> TryTwiceAsync<T>(ScriptTask task, Func<Task<T>> attempt)
+    {
+        try
+        {
+            return await attempt();
+        }
+        catch (FaultException e)
+        {
+            _closing.Token.ThrowIfCancellationRequested();
+            _workspace.Log(e.Message);
+        }
+        try
+        {
+            return await attempt();
+        }
+        catch (FaultException e)
+        {
+            throw Fail(task, e.Faults[0]);
+        }
+    }
+
+    private async Task<T> TryAsync<T>(
+        ScriptTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken cancellationToken)
+    {
+        var table = _tables.Find(task) ?? await WriteTableAsync(task, patients);
+        JobFolders.Use(_workspace.Folder, task.Job.Folder, _workspace.Clock.GetUtcNow());
+        var files = new TaskFiles(_workspace.Folder, task.ComputeId(table.Hash));
+        _session.Adopt(files);
+        try
+        {
+            if (!files.IsDone)
+                await _session.WorkAsync(task, table.Folder, files, cancellationToken);
+            var result = read(files);
+            _session.Commit(task, files.Id);
+            // The next job may need the GPU. But a control and its test need the same process.
+            if (_workspace.Environment.Gpus > 0 && task.Kind != TaskKind.Control)
+                _session.BeginStop("The task is done.");
+            return result;
+        }
+        catch (FaultException)
+        {
+            await DiscardAsync(files);
+            throw;
+        }
+        catch (Exception e) when (e is FormatException or JsonException)
+        {
+            await DiscardAsync(files);
+            throw new FaultException(_faults.DescribeUnfitResult(e));
+        }
+    }
+
+    private async Task<PatientTables.WrittenTable> WriteTableAsync(ScriptTask task, PatientFolder patients)
+    {
+        await ClaimFolderAsync(task.Job);
+        return _tables.Write(task, patients);
+    }
+
+    private async Task ClaimFolderAsync(ScriptJob job)
+    {
+        if (_tables.BelongTo(job.Hash))
+            return;
+        await ForgetJobAsync();
+        _tables.AssignTo(job.Hash);
+    }
+
+    private async Task DiscardAsync(TaskFiles task)
+    {
+        await _session.KillAsync();
+        await task.DeleteAsync();
+    }
+
+    // Ends the script, and deletes all that it could pass on to the next job.
+    private async Task ForgetJobAsync()
+    {
+        await _session.ClearAsync("The job has no further task.");
+        _tables.Forget();
+        await WorkFolder.DeletePatientsAsync(_workspace.Folder);
+    }
+
+    private async Task CleanAsync(Func<Task> clean)
+    {
+        using var lease = await SemaphoreLease.TakeAsync(_turn, CancellationToken.None);
+        try
+        {
+            await clean();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _workspace.Log($"{_faults.DescribeUnusableFolder(e)}");
+        }
+    }
+
+    // The last task may be older than the node. The hub gets an hour to offer its round again.
+    private TimeSpan FindTimeToKeepPatients()
+    {
+        var lastTask = Directory.GetLastWriteTimeUtc(Path.Combine(_workspace.Folder, ScriptProcess.Tasks));
+        var left = lastTask + WorkFolder.PatientsKeptFor - DateTime.UtcNow;
+        return TimeSpan.FromHours(Math.Clamp(left.TotalHours, 1, WorkFolder.PatientsKeptFor.TotalHours));
+    }
+}

@@ -1,0 +1,240 @@
+//  The test by class and subgroup, without noise
+//      1. Count the tested patients of each level. A small level gets no estimate, and stays out of the sums.
+//      2. Count the scores of each group in bins, if the outcome has an AUROC.
+//      3. Add the ratios of each group, as the test of all patients does.
+//      4. Add the metrics that a script has computed itself, if the job declares any.
+//      The classes of all patients need no sum of their own.
+//  Bins:     they hold equal shares of all tested patients. Rows in one bin count as tied.
+
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Evaluation.BySubgroup;
+
+/// <summary>Gives the table <c>performance</c>. It follows the test of all patients.</summary>
+public sealed class SubgroupEvaluationStage : IAnalysis
+{
+    private const long MaxNumbers = 4_000_000;
+
+    // The first answer begins with the hospitals that do not know the row of each prediction.
+    private const int UnorderedAt = 0, LevelsAt = 1;
+
+    private readonly JobContext _job;
+    private readonly TestSubgroups _subgroups;
+    private readonly TargetPlan _target;
+    private readonly Func<AnalysisState, EvaluatedModel> _modelIn;
+
+    /// <param name="target">As the job is signed.</param>
+    /// <param name="modelIn">The same as that of the test of all patients.</param>
+    /// <exception cref="FaultException">The sums would be too long.</exception>
+    public SubgroupEvaluationStage(
+        JobContext job, TestSubgroups subgroups, TargetPlan target, Func<AnalysisState, EvaluatedModel> modelIn)
+    {
+        _job = job;
+        _subgroups = subgroups;
+        _target = target;
+        _modelIn = modelIn;
+        if (MeasurePredictions() > MaxNumbers)
+            throw SettingFault.Refuse(AnalysisFaults.TableTooLarge, subgroups.Key,
+                "The subgroups have too many levels for so many classes.", "Choose subgroups with fewer levels.");
+    }
+
+    public AnalysisLimits Limits => _subgroups.Variables.IsEmpty
+        ? new AnalysisLimits(MaxRounds: 0)
+        : new AnalysisLimits(MaxRounds: 4) { Sums = ["the counts and errors of the test, for each subgroup"] };
+
+    public MaxVectorLengths MaxVectorLengths =>
+        new(Math.Max(MeasurePredictions(), (long)_subgroups.Levels * MetricSums.Length * OwnMetrics.Length));
+
+    /// <inheritdoc cref="PredictionEvaluationStage.CountPatients"/>
+    public Func<AnalysisState, long> CountPatients { get; init; } = _ => 0;
+
+    /// <summary>The metrics that the job declares for the script.</summary>
+    public ImmutableArray<Metric> OwnMetrics { get; init; } = [];
+
+    /// <summary>Gives their sums over all patients; none if the hospitals did not compute them.</summary>
+    public Func<AnalysisState, ImmutableArray<MetricSums>> OwnSumsIn { get; init; } = _ => [];
+
+    public Step? NextStep(AnalysisState state)
+    {
+        var isTested = HasPredictions(state) || !OwnSumsIn(state).IsEmpty;
+        if (_subgroups.Variables.IsEmpty || !isTested || Ask(state) is not { } question)
+            return null;
+        return new SumStep("subgroups", _job, question) { Patients = CountPatients(state) };
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state.With(FindStage(state) switch
+    {
+        Stage.Levels => Plan([.. sum.Totals]),
+        Stage.Ranks => Find(state) with { Ranks = [.. sum.Totals] },
+        Stage.Measures => Find(state) with { Measures = Bind(state).CreateTally().Read(sum.Totals.AsSpan()) },
+        _ => Find(state) with { Own = [.. sum.Totals] },
+    });
+
+    public JobResult Finish(AnalysisState state, JobResult result)
+    {
+        if (result.Metrics is null)
+            return result;
+        var found = state.Find<SubgroupSums>();
+        var hasPredictions = HasPredictions(state);
+        var hasClasses = hasPredictions && _target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
+        if (found is null && !hasClasses)
+            return result;
+
+        var table = new PerformanceTable(_modelIn(state).Goal, result);
+        if (hasPredictions)
+            table.AddAll(state.Find<EvaluationSums>()!);
+        if (found?.Own is not null || !hasPredictions)
+            table.AddOwn(PerformanceRow.All, level: "", OwnSumsIn(state));
+        if (found is null)
+            return result.Add(table.Write());
+
+        foreach (var (k, variable) in _subgroups.Variables.Index())
+        {
+            if (hasPredictions && found.Measures is { } measures)
+                table.Add(variable.Name, [.. Bind(state).Read(k, found.Ranks, measures)]);
+            var ownSums = found.Own is { } own ? BindOwn(state).Read(k, own) : [];
+            foreach (var (level, sums) in found.Levels[k].Zip(ownSums))
+                table.AddOwn(variable.Name, level.Name, sums);
+            foreach (var level in found.SmallLevels[k])
+                table.AddSmall(variable.Name, level);
+        }
+        return Explain(result, found).Add(table.Write());
+    }
+
+    private static bool HasPredictions(AnalysisState state) => state.Find<EvaluationSums>()?.Measures is not null;
+
+    private static SubgroupSums Find(AnalysisState state) => state.Find<SubgroupSums>()!;
+
+    private static JobResult Explain(JobResult result, SubgroupSums found)
+    {
+        foreach (var note in found.Notes)
+            result = result.Warn(EvaluationFaults.SubgroupsChanged, note.Text, note.Variables);
+        result = result.Explain("Each subgroup was tested like all patients, with the same model and threshold. "
+            + "The intervals have no correction for the number of subgroups.");
+        return found.Own is null
+            ? result
+            : result.Explain("The subgroups take the values of the script's metrics in the order of patients.csv.");
+    }
+
+    // Sums can decide whether a target is a number, or yes or no.
+    private long MeasurePredictions()
+    {
+        if (_subgroups.Variables.IsEmpty)
+            return 0;
+        var target = _target.Kind is OutcomeKind.Class or OutcomeKind.Labels ? _target : new TargetPlan();
+        return SubgroupQuestion.MeasureMaxLengths(Evaluator.Create(new EvaluationGoal(target)), _subgroups);
+    }
+
+    private Stage FindStage(AnalysisState state)
+    {
+        if (state.Find<SubgroupSums>() is not { } found)
+            return Stage.Levels;
+        if (found.Levels.All(levels => levels.IsEmpty))
+            return Stage.Done;
+        if (!HasPredictions(state) || found.Measures is not null)
+            return found.Own is null && !OwnSumsIn(state).IsEmpty ? Stage.Own : Stage.Done;
+        var needsRanks = Evaluator.Create(_modelIn(state).Goal).RankedOutputs > 0;
+        return needsRanks && found.Ranks.Length == 0 ? Stage.Ranks : Stage.Measures;
+    }
+
+    private TableQuestion? Ask(AnalysisState state) => FindStage(state) switch
+    {
+        Stage.Levels => AskForLevels(_modelIn(state).Predict, HasPredictions(state)),
+        Stage.Ranks => Bind(state).AskForRanks(),
+        Stage.Measures => Bind(state).AskForMeasures(Find(state).Ranks),
+        Stage.Own => BindOwn(state).Ask(_modelIn(state).Predict),
+        _ => null,
+    };
+
+    private TableQuestion AskForLevels(Predictor predict, bool hasPredictions)
+    {
+        return new TableQuestion(LevelsAt + _subgroups.Levels, CountAsync) { Columns = _subgroups.Columns };
+
+        async ValueTask<double[]> CountAsync(JobPatients patients, CancellationToken cancellationToken)
+        {
+            var rows = await predict.RepeatAsync(patients, cancellationToken);
+            var tested = hasPredictions ? rows.TableRows[..rows.Truth.Rows] : rows.TableRows;
+            List<double> answer = [rows.Match == OutcomeMatch.SameRows ? 0 : 1];
+            foreach (var variable in _subgroups.Variables)
+            {
+                var counter = new PatientCounter(variable.Levels.Length);
+                foreach (var (row, level) in variable.Assign(tested, patients.Train.Table).Index())
+                    counter.Add(level, rows.PatientsOf(row + 1));
+                answer.AddRange(counter.Counts);
+            }
+            return [.. answer];
+        }
+    }
+
+    private SubgroupSums Plan(double[] totals)
+    {
+        var planned = new SubgroupSums([], [], []);
+        var at = LevelsAt;
+        foreach (var variable in _subgroups.Variables)
+        {
+            var patients = totals[at..(at + variable.Levels.Length)];
+            at += patients.Length;
+            if (totals[UnorderedAt] > 0 && !variable.IsOfHospitals)
+                planned = planned.Add([], [], new ChangeNote(
+                    $"The test leaves out the subgroup '{variable.Name}', because a script "
+                    + "did not send its predictions and outcomes in the order of patients.csv. Do not shuffle these "
+                    + "rows.", [variable.Name]));
+            else
+                planned = PlanLevels(planned, variable, patients);
+        }
+        return planned;
+    }
+
+    private SubgroupSums PlanLevels(SubgroupSums planned, SubgroupVariable variable, double[] patients)
+    {
+        var minimum = _job.MinimumCount;
+        var tested = variable.Levels.Select((name, index) => new TestedLevel(name, index))
+            .Where(level => patients[level.Index] >= minimum);
+        var small = variable.Levels.Where((_, position) => new SmallCounts(minimum).IsSmall(patients[position]))
+            .ToList();
+        if (small.Count == 0)
+            return planned.Add([.. tested], [], note: null);
+        var text = $"These levels of the subgroup '{variable.Name}' have fewer than "
+            + $"{minimum} tested patients, and no estimates: {TruncatedList.Quote(small)}. {SmallCounts.Remedies}";
+        return planned.Add([.. tested], [.. small], new ChangeNote(text, [variable.Name]));
+    }
+
+    private SubgroupQuestion Bind(AnalysisState state)
+    {
+        var model = _modelIn(state);
+        var histogram = state.Find<EvaluationSums>()!.Histogram;
+        return new SubgroupQuestion(model, Evaluator.Create(model.Goal), _subgroups, Find(state).Levels, histogram);
+    }
+
+    private CustomSubgroupQuestion BindOwn(AnalysisState state) => new(OwnMetrics, _subgroups, Find(state).Levels);
+
+    private enum Stage { Levels, Ranks, Measures, Own, Done }
+
+    /// <param name="Levels">For each variable. None of them is small.</param>
+    /// <param name="Notes">What was left out, and why.</param>
+    [StatePart("subgroup-sums")]
+    private sealed record SubgroupSums(
+        ImmutableArray<ImmutableArray<TestedLevel>> Levels, ImmutableArray<ImmutableArray<string>> SmallLevels,
+        ImmutableArray<ChangeNote> Notes)
+    {
+        public double[] Ranks { get; init; } = [];
+
+        public SumVector? Measures { get; init; }
+
+        public double[]? Own { get; init; }
+
+        public SubgroupSums Add(ImmutableArray<TestedLevel> levels, ImmutableArray<string> small, ChangeNote? note) =>
+            new(Levels.Add(levels), SmallLevels.Add(small), note is null ? Notes : Notes.Add(note));
+    }
+}

@@ -1,0 +1,59 @@
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Inference;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Evaluation.Classification;
+
+/// <summary>The totals of one class, one label, or the risk of yes or no, in one group of patients.</summary>
+/// <param name="Found">The share of its cases for which the model decides so: the sensitivity.</param>
+/// <param name="Cleared">The share of the other cases for which it does not: the specificity.</param>
+/// <param name="Risk">The mean predicted probability.</param>
+internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Found, RatioSums Cleared, RatioSums Risk)
+{
+    /// <summary>The ratios of one output in a <see cref="SumVector"/>.</summary>
+    public const int Ratios = 4;
+
+    public Interval AurocInterval => Interval.OfPairs(
+        Ranks.Auroc, Influence.Denominator * Influence.Error, Math.Min(Found.Patients, Cleared.Patients));
+
+    public double ObservedRisk => Found.Denominator / Risk.Denominator;
+
+    /// <summary>Adds the ratios of each ranked output.</summary>
+    /// <param name="threshold">For yes or no: the probability from which a case counts as positive.</param>
+    /// <param name="first">The place of the first ratio in the sum vector.</param>
+    public static void Measure(Predictions rows, Ranking ranking, double threshold, SumVector vector, int first)
+    {
+        if (ranking.Ranks.Length == 0)
+            return;
+        var isSaid = BindDecision(rows, threshold);
+        foreach (var (k, ranks) in ranking.Ranks.Index())
+        {
+            var at = first + Ratios * k;
+            RatioSums.AddMean(
+                vector, at, rows, row => ranks.GetInfluence(ranking.FindBin(row, k), rows.IsPositive(row, k)));
+            RatioSums.AddShare(vector, at + 1, rows, row => isSaid(row, k), row => rows.IsPositive(row, k));
+            RatioSums.AddShare(vector, at + 2, rows, row => !isSaid(row, k), row => !rows.IsPositive(row, k));
+            RatioSums.AddMean(vector, at + 3, rows, row => rows.GetAnswer(row, k));
+        }
+    }
+
+    /// <summary>The totals of <see cref="Measure"/>, one for each of the ranks.</summary>
+    public static OutputSums[] Read(Ranks[] ranks, SumVector vector, int first)
+    {
+        return [.. ranks.Select((own, k) => new OutputSums(own, Find(k, 0), Find(k, 1), Find(k, 2), Find(k, 3)))];
+
+        RatioSums Find(int output, int ratio) => RatioSums.Read(vector, first + Ratios * output + ratio);
+    }
+
+    // Says for a row and an output whether the model decides for that output.
+    private static Func<int, int, bool> BindDecision(Predictions rows, double threshold)
+    {
+        if (rows.Truth.Kind == OutcomeKind.Class)
+        {
+            int[] chosen = [.. Enumerable.Range(0, rows.Truth.Rows).Select(rows.FindMostProbable)];
+            return (row, output) => chosen[row] == output;
+        }
+        var limit = rows.Truth.Kind == OutcomeKind.Binary ? threshold : 0.5;
+        return (row, output) => rows.GetAnswer(row, output) >= limit;
+    }
+}

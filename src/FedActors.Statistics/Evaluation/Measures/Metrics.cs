@@ -1,0 +1,202 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using FedActors.Core.Results;
+using FedActors.Statistics.Inference;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Evaluation.Measures;
+
+/// <summary>
+/// How a model did on cases whose outcome is known. A value is null if this kind of model does not have it, and NaN if
+/// it does not exist for these cases, as the AUROC if all cases have the same label.
+/// <para>If the hospitals counted together, all values follow from one open sum, never from one hospital.</para>
+/// </summary>
+public record Metrics
+{
+    /// <summary>The probability that a case with label 1 scores above a case with label 0, ties half. Hospitals count
+    /// scores in bins, so theirs is off by at most <see cref="AurocError"/>.</summary>
+    public double? Auroc { get; init; }
+
+    /// <summary>The mean over the classes of the AUROC of that class against the others. Leaves out a class that no
+    /// case or every case has.</summary>
+    public double? MacroAuroc { get; init; }
+
+    public double? AurocError { get; init; }
+
+    /// <summary>The share of right answers: with the threshold of the evaluation, or by the most probable class. When
+    /// hospitals count together, the threshold is one half.</summary>
+    public double? Accuracy { get; init; }
+
+    /// <summary>The mean of -log of the probability given to the truth, in nats.</summary>
+    public double? LogLoss { get; init; }
+
+    /// <summary>The share of the cases with label 1 that the model found.</summary>
+    public double? Sensitivity { get; init; }
+
+    /// <summary>The share of the cases with label 0 that the model cleared.</summary>
+    public double? Specificity { get; init; }
+
+    /// <summary>The root of the mean squared error, in the units of the column.</summary>
+    public double? Rmse { get; init; }
+
+    /// <summary>1 - squared errors / squared distances from the mean.</summary>
+    public double? RSquared { get; init; }
+
+    /// <summary>The share of the comparable pairs in which the case with the earlier event has the higher hazard, ties
+    /// half. Hospitals compare pairs of their own cases only.</summary>
+    public double? CIndex { get; init; }
+
+    /// <summary>Minus the log partial likelihood stratified by hospital, per case, in nats.</summary>
+    public double? PartialLogLoss { get; init; }
+
+    /// <summary>How many hospitals counted together; null if the cases were in one place.</summary>
+    public int? Hospitals { get; init; }
+
+    /// <summary>The number of cases; NaN if it is hidden.</summary>
+    public double N { get; init; }
+
+    /// <summary>Cases with label 1 that the model did not find. Not a whole number in a mean.</summary>
+    public double? Missed { get; init; }
+
+    /// <summary>Cases with label 0 that the model did not clear. Not a whole number in a mean.</summary>
+    public double? FalseAlarms { get; init; }
+
+    /// <summary>Cases with an event.</summary>
+    public double? Events { get; init; }
+
+    /// <summary>The metrics that the job declares, as far as they have a value. One of them hides a metric above that
+    /// has its name.</summary>
+    [JsonPropertyOrder(5)]
+    public ImmutableArray<CustomMetric> Own { get; init; } = [];
+
+    /// <summary>What the model predicts. Follows from the values that it has.</summary>
+    [JsonIgnore]
+    public OutcomeKind Outcome => this switch
+    {
+        { CIndex: not null } => OutcomeKind.Survival,
+        { Rmse: not null } => OutcomeKind.Real,
+        { MacroAuroc: not null } => OutcomeKind.Class,
+        { Auroc: null, Own.IsEmpty: false } => OutcomeKind.Nothing,
+        { HasOnlyAccuracy: true } => OutcomeKind.Class,
+        _ => OutcomeKind.Binary,
+    };
+
+    /// <summary>The first declared metric, or else the first metric of the model's outcome.</summary>
+    [JsonIgnore]
+    public double? Main => Own is [var first, ..] ? first.Mean : MacroAuroc ?? Rmse ?? CIndex ?? Auroc ?? Accuracy;
+
+    // With differential privacy, a rare class can be too small for an AUROC.
+    private bool HasOnlyAccuracy => this is { Accuracy: not null, Auroc: null, MacroAuroc: null, LogLoss: null };
+
+    // A file has each declared metric under its name too, like the others. Only Own is read again.
+    [JsonInclude]
+    [JsonExtensionData]
+    internal Dictionary<string, object?> OwnByName
+    {
+        get
+        {
+            var keys = new Dictionary<string, object?>();
+            foreach (var own in Own)
+            {
+                keys[own.Metric.Name] = own.Mean;
+                if (own.FindInterval() is { } interval)
+                    keys[$"{own.Metric.Name}Interval"] = interval;
+            }
+            return keys;
+        }
+        init { }
+    }
+
+    /// <summary>These values without those that a derived record adds.</summary>
+    public Metrics ToPlain() => new(this);
+
+    /// <summary>These metrics with the counts that a job may publish.</summary>
+    public Metrics RoundCounts(SmallCounts small) => this with
+    {
+        N = small.Round(N),
+        Events = Events is { } events ? small.Round(events).Value : null,
+        Own = [.. Own.Select(own => own with { Patients = small.Round(own.Patients) })],
+    };
+
+    /// <summary>The declared metrics, then those of the model's outcome. The first one is <see cref="Main"/>.</summary>
+    public ImmutableArray<Metric> List()
+    {
+        var ofOutcome = HasOnlyAccuracy ? [Metric.Accuracy] : Metric.ListFor(Outcome);
+        return [.. Own.Select(own => own.Metric).Concat(ofOutcome).DistinctBy(metric => metric.Name)];
+    }
+
+    /// <summary>The metrics for one line of progress: the declared ones, and the first one of the outcome.</summary>
+    public ImmutableArray<Metric> ListLeading() => [.. List().Take(Own.Length + 1)];
+
+    /// <summary>The value of a metric; NaN if there is none.</summary>
+    public double Of(Metric metric) => FindOwn(metric)?.Mean ?? metric.Name switch
+    {
+        "auroc" => Auroc,
+        "accuracy" => Accuracy,
+        "log-loss" => LogLoss,
+        "sensitivity" => Sensitivity,
+        "specificity" => Specificity,
+        "macro-auroc" => MacroAuroc,
+        "rmse" => Rmse,
+        "r-squared" => RSquared,
+        "c-index" => CIndex,
+        "partial-log-loss" => PartialLogLoss,
+        _ => null,
+    } ?? double.NaN;
+
+    /// <summary>The 95 % interval of a metric; null if there is none.</summary>
+    public virtual Interval? FindInterval(Metric metric) => FindOwn(metric)?.FindInterval();
+
+    /// <summary>The key of a metric in JSON documents: <c>logLoss</c>. A declared metric keeps its name.</summary>
+    public string NameKey(Metric metric)
+    {
+        if (FindOwn(metric) is not null)
+            return metric.Name;
+        var words = metric.Name.Split('-');
+        return words[0] + string.Concat(words.Skip(1).Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
+    }
+
+    /// <summary>The declared metric of this name; null if there is none.</summary>
+    public CustomMetric? FindOwn(Metric metric) => Own.FirstOrDefault(own => own.Metric.Name == metric.Name);
+
+    /// <summary>The figures with the declared metrics that have enough patients; null if there is no metric at all.
+    /// </summary>
+    /// <param name="figures">From predictions; null if there are none.</param>
+    public static Metrics? AddOwn(Metrics? figures, ImmutableArray<MetricSums> own, int minPatients)
+    {
+        ImmutableArray<CustomMetric> means = [.. own.Select(sums => sums.Estimate(minPatients)).OfType<CustomMetric>()];
+        if (means.IsEmpty)
+            return figures;
+        return (figures ?? new Metrics { N = own.Max(sums => sums.Tested) }) with { Own = means };
+    }
+
+    /// <summary>The mean of each value of models evaluated on the same cases; NaN if one of them is.</summary>
+    /// <exception cref="ArgumentException">No metrics, or different numbers of cases.</exception>
+    public static Metrics Mean(IReadOnlyCollection<Metrics> all)
+    {
+        if (all.Count == 0 || all.Any(one => one.N != all.First().N))
+            throw new ArgumentException("A mean needs metrics of the same cases.", nameof(all));
+        return new Metrics
+        {
+            Auroc = all.Average(one => one.Auroc),
+            MacroAuroc = all.Average(one => one.MacroAuroc),
+            Accuracy = all.Average(one => one.Accuracy),
+            LogLoss = all.Average(one => one.LogLoss),
+            Sensitivity = all.Average(one => one.Sensitivity),
+            Specificity = all.Average(one => one.Specificity),
+            Rmse = all.Average(one => one.Rmse),
+            RSquared = all.Average(one => one.RSquared),
+            CIndex = all.Average(one => one.CIndex),
+            N = all.First().N,
+            Missed = all.Average(one => one.Missed),
+            FalseAlarms = all.Average(one => one.FalseAlarms),
+            Events = all.Average(one => one.Events),
+            Own = [.. all.First().Own.Select(own => own with
+            {
+                Mean = all.Average(one => one.Of(own.Metric)),
+                Low = double.NaN,
+                High = double.NaN,
+            })],
+        };
+    }
+}

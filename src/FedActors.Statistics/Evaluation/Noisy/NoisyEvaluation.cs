@@ -1,0 +1,92 @@
+using FedActors.Core.Results;
+using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Statistics.Inference;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Evaluation.Noisy;
+
+/// <summary>What earlier noisy sums, or the dictionary, say about the outcomes.</summary>
+/// <param name="Patients">One count for each class. Yes or no has "no" first. A number has a single count.</param>
+/// <param name="Noise">The standard deviation that each total of the evaluation will have.</param>
+public sealed record NoisyOutcome(double[] Patients, double Noise)
+{
+    /// <summary>For yes or no: the threshold of the job; null for the share of the outcome.</summary>
+    public double? Threshold { get; init; }
+
+    /// <summary>For a number: where the outcomes lie, in the units of the model.</summary>
+    public double Centre { get; init; }
+
+    /// <summary>For a number: the largest error that counts, in the units of the model.</summary>
+    public double LargestError { get; init; }
+
+    /// <summary>The length of <see cref="Patients"/> for this target.</summary>
+    public static int CountOutcomes(TargetPlan target) => target.Kind switch
+    {
+        OutcomeKind.Binary => 2,
+        OutcomeKind.Class => target.Classes.Length,
+        _ => 1,
+    };
+
+    /// <summary>The same with numbers of which only the range is known.</summary>
+    public NoisyOutcome Within(double low, double high) =>
+        this with { Centre = (low + high) / 2, LargestError = high - low };
+}
+
+/// <summary>The part of a <see cref="NoisyTest"/> for one group of patients, and its metrics. Each kind of outcome has
+/// its own.</summary>
+public abstract class NoisyEvaluation
+{
+    /// <summary>Noise can move two figures apart by this many standard deviations.</summary>
+    protected const double ClearDifference = 3;
+
+    /// <summary>The numbers in the sum.</summary>
+    public abstract int Length { get; }
+
+    /// <summary>The patients that limit the test's precision, as the first sum has counted them.</summary>
+    public abstract double Patients { get; }
+
+    /// <summary>The test needs this many times its noise of such <see cref="Patients"/>. With fewer, it would often
+    /// fail to tell a useful model from chance.</summary>
+    public abstract double PatientsPerNoise { get; }
+
+    /// <summary>Completes "The test needs about 100".</summary>
+    public virtual string NameOfPatients => "held-out patients";
+
+    /// <summary>Adds the metrics, and warns of a useless model.</summary>
+    /// <param name="noise">The standard deviation of each total.</param>
+    public abstract JobResult Publish(double[] totals, double noise, JobResult result);
+
+    /// <summary>The rows of the table <c>performance</c>. The first is that of the model as a whole. Figures that do
+    /// not stand out from the noise stay empty.</summary>
+    /// <param name="group">Names the group, and has no figure.</param>
+    public abstract IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise);
+
+    /// <summary>Adds what one row contributes. Its length is at most the weight. The node clips the mean of a patient's
+    /// rows.</summary>
+    public abstract void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector);
+
+    /// <summary>Whether a noisy count is large enough to divide by.</summary>
+    protected static bool IsClear(double patients, double noise) => patients >= ClearDifference * noise;
+
+    private protected static PerformanceRow AddAuroc(PerformanceRow row, NoisyAuroc auroc) => auroc.IsClear
+        ? row with { Auroc = auroc.Value, AurocLow = auroc.Interval.Low, AurocHigh = auroc.Interval.High }
+        : row;
+
+    protected static double ToShare(double value) => Math.Clamp(value, 0, 1);
+
+    protected static Interval ToShares(Interval interval) => new(ToShare(interval.Low), ToShare(interval.High));
+
+    protected static JobResult WarnOfChance(JobResult result, string evidence) => WarnOfUselessModel(result,
+        $"As far as the test with noise can tell, the model may be no better than chance: {evidence}.");
+
+    /// <param name="others">The test patients who get another answer than the usual one.</param>
+    /// <param name="noise">The standard deviation of that count.</param>
+    protected static JobResult WarnOfOneClass(JobResult result, double others, double noise) => others > 2 * noise
+        ? result
+        : WarnOfUselessModel(result, "The model predicts only one class, as far as the test with noise can tell.");
+
+    private static JobResult WarnOfUselessModel(JobResult result, string what) => result.Warn(
+        EvaluationFaults.ModelUseless,
+        $"{what} Do not use this model without a better test. Include more patients, choose fewer inputs, or raise "
+            + "privacy.epsilon.");
+}

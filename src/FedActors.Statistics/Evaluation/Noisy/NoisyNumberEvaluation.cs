@@ -1,0 +1,103 @@
+//  A test with differential privacy for a number
+//      Adds the squared errors of the model, the distances of the outcomes from a centre, and their squares. All are
+//      cut at a cap, and count in units of this cap. Two more numbers count the patients below and beyond the cap.
+//      Chance is a model that predicts the mean.
+
+using FedActors.Core.Results;
+using FedActors.Protocol.Text;
+using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Inference;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Statistics.Evaluation.Noisy;
+
+/// <param name="heldOut">The noisy count of the held-out patients.</param>
+/// <param name="centre">Where the outcomes lie, in the units of the model.</param>
+/// <param name="cap">The largest error that counts, in the units of the model. Above 0.</param>
+/// <param name="unit">One unit of the model, in the units of the target.</param>
+public sealed class NoisyNumberEvaluation(double heldOut, double centre, double cap, double unit) : NoisyEvaluation
+{
+    private readonly double _heldOut = heldOut;
+    private readonly double _centre = centre;
+    private readonly double _cap = cap;
+    private readonly double _unit = unit;
+
+    /// <summary>A good cap is this many mean distances of the outcomes from their centre.</summary>
+    public const double Spreads = 3;
+
+    private const int ErrorAt = 0, SquareAt = 1, DistanceAt = 2, BelowAt = 3, BeyondAt = 4;
+
+    // The squares of a row's weights add up to at most 1.
+    private const double SquareWeight = 0.62;
+    private const double DistanceWeight = 0.25;
+    private const double CountWeight = 0.4;
+
+    public override int Length => BeyondAt + 1;
+
+    public override double Patients => _heldOut;
+
+    public override double PatientsPerNoise => 100;
+
+    public override JobResult Publish(double[] totals, double noise, JobResult result)
+    {
+        var (patients, ofModel, squares) = ReadErrors(totals, noise);
+        var distance = totals[DistanceAt] / DistanceWeight / patients;
+        var ofMean = totals[SquareAt] / SquareWeight / patients - distance * distance;
+        var noiseOfMean = noise / SquareWeight / patients;
+        var largest = NumberText.Of(_cap * _unit, 3);
+        result = result.WithMetrics(new EvaluatedMetrics
+        {
+            N = (long)Math.Round(patients),
+            Rmse = ToError(ofModel),
+            RmseInterval = new Interval(ToError(squares.Low), ToError(squares.High)),
+        }).Explain(
+            $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
+            + "larger. Its interval includes the noise.");
+        if (totals[BeyondAt] > ClearDifference * noise)
+            result = result.Warn(AnalysisFaults.NoiseCaveat, $"About {totals[BeyondAt] / CountWeight:#,0} errors "
+                + $"exceed {largest}, and were cut there. So the RMSE and its interval are only lower bounds.");
+
+        var gain = ofMean - ofModel;
+        var errorOfGain = Math.Sqrt(2 * noiseOfMean * noiseOfMean + Math.Abs(gain) / patients);
+        return Interval.Around(gain, errorOfGain).Low > 0
+            ? result
+            : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToError(ofMean), 3)}");
+    }
+
+    public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)
+    {
+        var (patients, mean, squares) = ReadErrors(totals, noise);
+        if (!IsClear(patients, Math.Sqrt(2) * noise / CountWeight))
+            return [group];
+        var row = group with { Patients = PublishedCount.Unrounded(Math.Round(patients)), Rmse = ToError(mean) };
+        return [row with { RmseLow = ToError(squares.Low), RmseHigh = ToError(squares.High) }];
+    }
+
+    public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
+    {
+        var error = Math.Abs(prediction[0] - outcome) / _cap;
+        var distance = Math.Clamp((outcome - _centre) / _cap, -1, 1);
+        vector[ErrorAt] += weight * SquareWeight * Math.Min(1, error * error);
+        vector[SquareAt] += weight * SquareWeight * distance * distance;
+        vector[DistanceAt] += weight * DistanceWeight * distance;
+        vector[error > 1 ? BeyondAt : BelowAt] += weight * CountWeight;
+    }
+
+    private static SquaredErrors ReadErrors(double[] totals, double noise)
+    {
+        var patients = Math.Max(noise, totals[BelowAt] + totals[BeyondAt]) / CountWeight;
+        var mean = totals[ErrorAt] / SquareWeight / patients;
+        var noiseOfMean = noise / SquareWeight / patients;
+
+        // The variance of a number from 0 to 1 is at most its mean. The two counts have noise too.
+        var noiseOfCount = mean * noise / CountWeight / patients;
+        var variance = noiseOfMean * noiseOfMean + ToShare(mean) / patients + 2 * noiseOfCount * noiseOfCount;
+        return new SquaredErrors(patients, mean, Interval.Around(mean, Math.Sqrt(variance)));
+    }
+
+    private double ToError(double square) => _unit * _cap * Math.Sqrt(ToShare(square));
+
+    /// <param name="Mean">In units of the squared cap.</param>
+    private sealed record SquaredErrors(double Patients, double Mean, Interval Interval);
+}

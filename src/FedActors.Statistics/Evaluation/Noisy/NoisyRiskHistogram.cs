@@ -1,0 +1,113 @@
+//  A histogram of risks with noise
+//      Counts patients by outcome in eight ranges of the predicted risk. The ranges lie around the share of the
+//      outcome, and the threshold is one of their edges. Many patients divide each range further.
+//  Noise:    negative counts stay in all sums, so that the noise has the mean 0.
+
+using System.Collections.Immutable;
+using FedActors.Statistics.Evaluation.Classification;
+using FedActors.Statistics.Inference;
+using FedActors.Statistics.NoisySums;
+
+namespace FedActors.Statistics.Evaluation.Noisy;
+
+/// <summary>The cells for one outcome: the patients without it in each range, and then those with it.</summary>
+internal sealed class NoisyRiskHistogram
+{
+    private const int MaxDivisions = 8;
+
+    // Each division of a range needs so many times the noise of patients with the rarer outcome.
+    private const double PatientsPerDivision = 30;
+
+    // The odds of each inner edge, as a multiple of the odds of the outcome.
+    private static readonly double[] Odds = [1 / 16.0, 1 / 5.0, 1 / 2.0, 1, 2, 5, 16];
+
+    /// <param name="negatives">An earlier noisy count of the patients without the outcome.</param>
+    /// <param name="threshold">Null for the share of the outcome.</param>
+    /// <param name="plannedNoise">The standard deviation that each count will have.</param>
+    public NoisyRiskHistogram(double negatives, double positives, double? threshold, double plannedNoise)
+    {
+        var divisions = Math.Min(negatives, positives) / (PatientsPerDivision * plannedNoise);
+        var odds = Math.Max(1, positives) / Math.Max(1, negatives);
+        Threshold = threshold ?? odds / (1 + odds);
+        Edges = PlaceEdges(odds, (int)Math.Clamp(divisions, 1, MaxDivisions));
+    }
+
+    public double Threshold { get; }
+
+    /// <summary>From 0 to 1. There is one more edge than bins.</summary>
+    public ImmutableArray<double> Edges { get; }
+
+    public int Bins => Edges.Length - 1;
+
+    public int Cells => 2 * Bins;
+
+    public int FindBin(double risk)
+    {
+        var bin = 0;
+        while (bin < Bins - 1 && risk >= Edges[bin + 1])
+            bin++;
+        return bin;
+    }
+
+    public int FindCell(double risk, bool isPositive) => (isPositive ? Bins : 0) + FindBin(risk);
+
+    /// <param name="cells">In patients.</param>
+    /// <param name="ofNegatives">The standard deviation of each count of patients without the outcome.</param>
+    public NoisyAuroc Measure(double[] cells, double ofNegatives, double ofPositives)
+    {
+        var ranks = new Ranks(cells);
+        double ofSampling = 0, ofNoise = 0;
+        foreach (var (cell, count) in cells.Index())
+        {
+            var isPositive = cell >= Bins;
+            var influence = ranks.GetInfluence(cell % Bins, isPositive);
+            var noise = isPositive ? ofPositives : ofNegatives;
+            ofSampling += Math.Max(0, count) * influence * influence;
+            ofNoise += noise * noise * influence * influence;
+        }
+        var clearness = Math.Min(ranks.Negatives / ofNegatives, ranks.Positives / ofPositives) / Math.Sqrt(Bins);
+        var estimate = new NoisyEstimate(ranks.Auroc, ofSampling, ofNoise);
+        return new NoisyAuroc(estimate, Math.Max(0, ranks.LargestError), clearness);
+    }
+
+    private ImmutableArray<double> PlaceEdges(double odds, int divisions)
+    {
+        var inner = Array.ConvertAll(Odds, factor => factor * odds / (factor * odds + 1));
+        var nearest = inner.Index().MinBy(edge => Math.Abs(edge.Item - Threshold)).Index;
+        inner[nearest] = Threshold;
+        double[] ends = [0, .. inner, 1];
+        var starts = ends.Zip(ends.Skip(1)).SelectMany(range => Enumerable.Range(0, divisions)
+            .Select(part => range.First + (range.Second - range.First) * part / divisions));
+        return [.. starts, 1];
+    }
+}
+
+/// <summary>An AUROC from noisy counts.</summary>
+/// <param name="Ties">The best order within the ranges would raise it by so much.</param>
+/// <param name="Clearness">The count of the less certain outcome, in standard deviations of its noise.</param>
+internal sealed record NoisyAuroc(NoisyEstimate Estimate, double Ties, double Clearness)
+{
+    /// <summary>Whether both outcomes stand out from the noise. Otherwise the AUROC could divide by 0.</summary>
+    public bool IsClear => Clearness >= 2;
+
+    public double Value => Math.Clamp(Estimate.Value, 0, 1);
+
+    /// <summary>It includes the noise, and reaches up to the best order of the ties.</summary>
+    public Interval Interval
+    {
+        get
+        {
+            var (low, high) = Interval.Around(Value, Estimate.Error);
+            return new Interval(Math.Max(0, low), Math.Min(1, high + Ties));
+        }
+    }
+
+    /// <summary>The mean of the classes. Their noise is independent, but they share their patients.</summary>
+    public static NoisyAuroc Average(IReadOnlyList<NoisyAuroc> classes)
+    {
+        var ofSampling = classes.Average(one => Math.Sqrt(one.Estimate.OfSampling));
+        var ofNoise = classes.Average(one => one.Estimate.OfNoise) / classes.Count;
+        var mean = new NoisyEstimate(classes.Average(one => one.Value), ofSampling * ofSampling, ofNoise);
+        return new NoisyAuroc(mean, classes.Average(one => one.Ties), classes.Min(one => one.Clearness));
+    }
+}

@@ -1,0 +1,107 @@
+//  A test with differential privacy, for all patients and in each subgroup
+//      A row adds its contribution once to the test of all patients, and once to its own level of each variable. The
+//      squares of these weights add up to 1. All patients together get half of that.
+//  Levels:   each has the coarsest form of the test, because its patients are few and not counted beforehand.
+
+using System.Numerics.Tensors;
+using FedActors.Core.Results;
+using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Evaluation.Noisy;
+
+/// <summary>The one question of a test with differential privacy. It depends only on the job and on earlier noisy
+/// sums.</summary>
+public sealed class NoisyTest
+{
+    private const string MixedAuroc = "The AUROC also compares patients of different hospitals. So it can reward "
+        + "differences between hospitals, such as their case mix or their scanners, and can be lower at each single "
+        + "one. A test by hospital shows this.";
+
+    private readonly TestSubgroups _subgroups;
+    private readonly NoisyEvaluation _ofAll;
+    private readonly NoisyEvaluation _ofLevel;
+    private readonly double _weightOfAll;
+    private readonly double _weightOfLevel;
+
+    /// <exception cref="NotSupportedException">No proof covers this outcome.</exception>
+    public NoisyTest(EvaluationGoal goal, NoisyOutcome outcome, TestSubgroups subgroups)
+    {
+        _subgroups = subgroups;
+        _weightOfAll = subgroups.Variables.IsEmpty ? 1 : Math.Sqrt(0.5);
+        _weightOfLevel = Math.Sqrt(0.5 / Math.Max(1, subgroups.Variables.Length));
+        _ofAll = Plan(goal, outcome with { Noise = outcome.Noise / _weightOfAll });
+        _ofLevel = Plan(goal, outcome with { Noise = double.PositiveInfinity });
+        Needed = _ofAll.PatientsPerNoise * outcome.Noise / _weightOfAll;
+    }
+
+    /// <summary>The numbers in the sum.</summary>
+    public int Length => _ofAll.Length + _subgroups.Levels * _ofLevel.Length;
+
+    /// <inheritdoc cref="NoisyEvaluation.Patients"/>
+    public double Patients => _ofAll.Patients;
+
+    /// <summary>The test needs so many such <see cref="Patients"/>.</summary>
+    public double Needed { get; }
+
+    /// <inheritdoc cref="NoisyEvaluation.NameOfPatients"/>
+    public string NameOfPatients => _ofAll.NameOfPatients;
+
+    /// <summary>The largest <see cref="Length"/>, whatever the earlier sums are.</summary>
+    public static long MeasureMaxLengths(EvaluationGoal goal, TestSubgroups subgroups)
+    {
+        double[] many = [.. Enumerable.Repeat(1e12, NoisyOutcome.CountOutcomes(goal.Target))];
+        var finest = new NoisyTest(goal, new NoisyOutcome(many, Noise: 1).Within(0, 1), subgroups);
+        return finest._ofAll.Length + (long)subgroups.Levels * finest._ofLevel.Length;
+    }
+
+    /// <summary>An upper limit for the noise of the number of tested patients.</summary>
+    /// <param name="noise">The standard deviation of each total.</param>
+    public double MeasureNoiseOfCount(double noise) => 2 * noise / _weightOfAll * Math.Sqrt(_ofAll.Length);
+
+    /// <summary>What each patient contributes. Her rows begin with the values of
+    /// <see cref="TestSubgroups.BindPlaces"/>.</summary>
+    public TestQuery CreateQuery(IRowPredictor predictor)
+    {
+        var levels = _subgroups.Variables.Select(variable => variable.Levels.Length);
+        return new TestQuery(predictor, _ofAll, _weightOfAll, _ofLevel, _weightOfLevel, [.. levels]);
+    }
+
+    /// <summary>Adds the metrics and the table <c>performance</c>, and warns of a useless model.</summary>
+    /// <param name="noise">The standard deviation of each total.</param>
+    public JobResult Publish(double[] totals, double noise, JobResult result)
+    {
+        var ofAll = Divide(totals[.._ofAll.Length], _weightOfAll);
+        result = _ofAll.Publish(ofAll, noise / _weightOfAll, result);
+        var all = new PerformanceRow(PerformanceRow.All, Level: "", Class: "", PublishedCount.Hidden);
+        List<PerformanceRow> rows = [.. _ofAll.Summarise(all, ofAll, noise / _weightOfAll)];
+        var levels = _subgroups.Variables.SelectMany(
+            variable => variable.Levels, (variable, level) => all with { Subgroup = variable.Name, Level = level });
+        foreach (var (index, level) in levels.Index())
+        {
+            var own = Divide(totals[Locate(index)..Locate(index + 1)], _weightOfLevel);
+            var found = _ofLevel.Summarise(level, own, noise / _weightOfLevel).ToList();
+            // Most variables have no missing values.
+            if (level.Level != SubgroupVariable.Missing || found[0].Patients > 0)
+                rows.AddRange(found);
+        }
+        if (rows.Exists(row => double.IsNaN(row.Patients)))
+            result = result.Explain("A class or subgroup has no figures if its patients are too few for the noise.");
+        if (result.Metrics is { Rmse: null, Own.IsEmpty: true })
+            result = result.Explain(MixedAuroc);
+        return result.Add(PerformanceRow.Table.Write(rows));
+    }
+
+    private static NoisyEvaluation Plan(EvaluationGoal goal, NoisyOutcome outcome) =>
+        goal.Target.Kind == OutcomeKind.Nothing
+            ? new NoisyDiceEvaluation(outcome.Patients[0])
+            : Evaluator.Create(goal).PlanWithNoise(outcome);
+
+    private static double[] Divide(double[] totals, double weight)
+    {
+        TensorPrimitives.Divide(totals, weight, totals);
+        return totals;
+    }
+
+    private int Locate(int level) => _ofAll.Length + level * _ofLevel.Length;
+}

@@ -1,0 +1,146 @@
+using FedActors.Core.Results;
+using FedActors.Statistics.Evaluation.Classification;
+using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Fits;
+
+namespace FedActors.Statistics.Evaluation.TimeToEvent;
+
+/// <summary>Evaluates relative hazards: the C-index, and a Kaplan-Meier curve for each third of the risks. With a
+/// baseline, it also compares predicted and observed risks.</summary>
+internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
+{
+    private const int Pairs = 0, Events = 1, Loss = 2;
+
+    // In nats for each row. Hazards that lie very far apart can make the loss infinite.
+    private const double MaxLoss = 35;
+    private const int Steps = 200;
+
+    private static readonly string[] Thirds = ["low", "middle", "high"];
+
+    private readonly RiskCalibration? _calibration =
+        goal.Baseline is { } baseline ? new RiskCalibration(baseline, Thirds, first: Loss + 1) : null;
+
+    internal override int HistogramLength => Bins;
+
+    internal override int MetricRatios => Loss + 1;
+
+    // For each third and each step of time: the rows at risk, and their events.
+    internal override SumVector CreateTally() =>
+        SumVector.Create(2 * Steps * Thirds.Length, (MetricRatios + (_calibration?.Ratios ?? 0)) * RatioSums.Length);
+
+    internal override void CountScores(Predictions rows, double[] histogram)
+    {
+        foreach (var hazard in rows.Answers.Span)
+            histogram[FindHazardBin(hazard)]++;
+    }
+
+    internal override void Measure(Predictions rows, double[] histogram, SumVector vector)
+    {
+        var truth = rows.Truth;
+        MeasureMetrics(rows, Ranking.None, vector);
+        var thirds = Divide(histogram, Thirds.Length);
+        _calibration?.Measure(rows, FindThird, vector);
+        var width = ChooseWidth();
+        for (var row = 0; row < truth.Rows; row++)
+        {
+            var counts = vector.Counts.AsSpan(2 * Steps * FindThird(row), 2 * Steps);
+            var first = RoundUp(Concordance.GetEntry(truth, row));
+            var last = Math.Max(0, RoundUp(truth.Times[row]) - 1);
+            if (truth.Labels[row] == 1 && last < Steps)
+            {
+                counts[Steps + last]++;
+                first = Math.Min(first, last);
+            }
+            for (var step = first; step <= last && step < Steps; step++)
+                counts[step]++;
+        }
+
+        int FindThird(int row) => thirds[FindHazardBin(rows.Answers.Span[row])];
+
+        int RoundUp(double time) => (int)Math.Clamp(Math.Ceiling(time / width - 1e-9), 0, Steps + 1);
+    }
+
+    internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
+    {
+        if (RatioSums.Read(vector, Events).Patients == 0)
+            return result;
+        foreach (var (third, counts) in Thirds.Zip(vector.Counts.Chunk(2 * Steps)))
+        {
+            var points = TraceSurvival(atRisk: counts[..Steps], events: counts[Steps..], result.SmallCounts);
+            result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
+        }
+        result = result.WithMetrics(ReadMetrics(vector, []));
+        result = _calibration?.Publish(vector, RatioSums.Read(vector, Loss).Patients, result) ?? result;
+        return result.Explain("The C-index compares patients of the same hospital. "
+            + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
+    }
+
+    // Rows are compared only with those at the same place.
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, SumVector vector)
+    {
+        var meanLoss = MeasureLoss(rows) / rows.Truth.Rows;
+        var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, MaxLoss) : MaxLoss;
+        RatioSums.AddMean(vector, Loss, rows, _ => cutLoss);
+
+        var concordance = new Concordance(rows.Answers.Span, rows.Truth);
+        RatioSums.Add(vector, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
+        RatioSums.AddShare(vector, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
+    }
+
+    internal override EvaluatedMetrics ReadMetrics(SumVector vector, Ranks[] ranks)
+    {
+        var rows = (long)RatioSums.Read(vector, Loss).Denominator;
+        return Concordance.ReadMetrics(rows, RatioSums.Read(vector, Pairs), RatioSums.Read(vector, Events).Patients);
+    }
+
+    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, SumVector vector) =>
+        metrics with { Events = RatioSums.Read(vector, Events).Denominator };
+
+    internal override Metrics ReadRound(SumVector vector, Ranks[] ranks) =>
+        AddCounts(
+            ReadMetrics(vector, ranks), vector).ToPlain() with
+        { PartialLogLoss = RatioSums.Read(vector, Loss).Value };
+
+    private int FindHazardBin(double score) => FindBin(score - (goal.Logits?.Mean ?? 0));
+
+    // Minus the log partial likelihood.
+    private static double MeasureLoss(Predictions rows) =>
+        RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
+            .Sum(stratum => stratum.Weigh(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
+
+    // The curve ends where only a tenth of its patients are left. It falls by at least minimum-count events.
+    private IEnumerable<RiskGroupPoint> TraceSurvival(double[] atRisk, double[] events, SmallCounts small)
+    {
+        if (small.IsSmall(atRisk.Max()))
+            yield break;
+        var min = Math.Max(1, atRisk.Max() / 10);
+        var last = Array.FindLastIndex(atRisk, count => count >= min);
+        var width = ChooseWidth();
+        var survival = 1.0;
+        var undrawn = 0.0;
+        for (var step = 0; step <= last; step++)
+        {
+            survival *= 1 - events[step] / Math.Max(1, atRisk[step]);
+            undrawn += events[step];
+            if (small.IsSmall(undrawn))
+                continue;
+            undrawn = 0;
+            yield return new RiskGroupPoint(Math.Round((step + 1) * width, 9), survival, small.Round(atRisk[step]));
+        }
+    }
+
+    // The smallest round width with which the grid covers nearly all times.
+    private double ChooseWidth()
+    {
+        var min = (goal.Outcome.Mean + 2 * goal.Outcome.Deviation) / Steps;
+        for (var power = 1L; power < 1e18; power *= 10)
+        {
+            foreach (var digit in (int[])[1, 2, 5])
+            {
+                if (digit * power / 1e6 >= min)
+                    return digit * power / 1e6;
+            }
+        }
+        return 1;
+    }
+}

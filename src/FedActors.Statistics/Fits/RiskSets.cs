@@ -1,0 +1,181 @@
+//  Who is at risk at each event of one stratum
+//      A row is at risk after its entry, and until its time. Of d events at one time, the k-th (from 0) counts the rows
+//      of these events with the weight 1 - k/d. The two sums below multiply by this matrix of weights, from each side.
+//      With Breslow's method, these rows have the weight 1.
+//  Source:   Efron, J. Am. Stat. Assoc. 1977;72:557; Therneau, Grambsch, "Modeling Survival Data", 2000, 3.3 and 3.7.
+//  Error:    no row is ever subtracted from a sum, because a large hazard would erase the small ones. Rows that enter
+//            late use a segment tree instead.
+//  Size:     O(1) for a row, or O(log events) if it enters late.
+
+using System.Numerics.Tensors;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>Sums over the risk sets of one stratum. Events are numbered from the earliest on.</summary>
+public sealed class RiskSets
+{
+    private readonly List<int> _events = [];                                    // places in Rows
+    private readonly List<EventRange> _ties = [];
+    private readonly EventRange[] _atRisk;                                      // of each row, without its own tie
+
+    private readonly bool _isBreslow;
+
+    private RiskSets(Outcomes outcomes, int[] rows, bool isBreslow)
+    {
+        _isBreslow = isBreslow;
+        Rows = rows;
+        _atRisk = new EventRange[rows.Length];
+        var times = outcomes.Times;
+        var tieTimes = new List<double>();
+        for (int first = 0, end; first < rows.Length; first = end)
+        {
+            var earlier = _events.Count;
+            for (end = first; end < rows.Length && times[rows[end]] == times[rows[first]]; end++)
+            {
+                if (outcomes.Labels[rows[end]] == 1)
+                    _events.Add(end);
+            }
+            for (var i = first; i < end; i++)
+            {
+                var missed = outcomes.Entries.IsEmpty ? 0 : CountEventsUntil(outcomes.Entries[rows[i]], tieTimes);
+                _atRisk[i] = new EventRange(missed, outcomes.Labels[rows[i]] == 1 ? earlier : _events.Count);
+            }
+            if (_events.Count == earlier)
+                continue;
+            _ties.Add(new EventRange(earlier, _events.Count));
+            tieTimes.Add(times[rows[first]]);
+        }
+    }
+
+    /// <summary>The stratum's rows, from the shortest time on. All numbers for rows have this order.</summary>
+    public int[] Rows { get; }
+
+    /// <summary>Divides rows into their strata.</summary>
+    /// <param name="rows">Some or all of <see cref="Outcomes.RiskOrder"/>, in that order.</param>
+    public static IEnumerable<RiskSets> Split(Outcomes outcomes, IEnumerable<int> rows, bool isBreslow = false) =>
+        rows.GroupBy(row => outcomes.Strata[row])
+            .Select(stratum => new RiskSets(outcomes, [.. stratum.Reverse()], isBreslow));
+
+    /// <summary>Computes the partial likelihood.</summary>
+    /// <param name="scores">For each row: the log of its relative hazard.</param>
+    /// <param name="weights">For each row: how often it counts; null for once.</param>
+    public CoxLoss Weigh(double[] scores, double[]? weights = null)
+    {
+        var largest = TensorPrimitives.Max<double>(scores);
+        var risks = Array.ConvertAll(scores, score => Math.Exp(score - largest));
+        if (weights is not null)
+            TensorPrimitives.Multiply<double>(risks, weights, risks);
+        var totals = SumRowsAtRisk(risks);
+        var shared = weights is null ? null : AverageTiedRows(weights);
+        var loss = 0.0;
+        for (var e = 0; e < totals.Length; e++)
+        {
+            var own = (weights?[_events[e]] ?? 1) * (scores[_events[e]] - largest);
+            loss += (shared?[e] ?? 1) * Math.Log(totals[e]) - own;
+        }
+        return new CoxLoss(loss, risks, totals);
+    }
+
+    /// <summary>For each event: the weighted sum over the rows at risk.</summary>
+    public double[] SumRowsAtRisk(ReadOnlySpan<double> ofRows)
+    {
+        var events = _events.Count;
+        var leaving = new double[events + 1];
+        var tree = new double[2 * events];
+        for (var i = 0; i < ofRows.Length; i++)
+        {
+            if (_atRisk[i].First == 0)
+                leaving[_atRisk[i].End] += ofRows[i];
+            else
+                foreach (var node in ListNodes(_atRisk[i]))
+                    tree[node] += ofRows[i];
+        }
+        for (var node = 2; node < tree.Length; node++)
+            tree[node] += tree[node / 2];
+        var sums = tree[events..];
+        var staying = 0.0;
+        for (var e = events - 1; e >= 0; e--)
+        {
+            staying += leaving[e + 1];
+            sums[e] += staying;
+        }
+        foreach (var (first, end) in _ties)
+        {
+            var tied = 0.0;
+            for (var e = first; e < end; e++)
+                tied += ofRows[_events[e]];
+            for (var e = first; e < end; e++)
+                sums[e] += _isBreslow ? tied : tied * (end - e) / (end - first);
+        }
+        return sums;
+    }
+
+    /// <summary>For each row: the weighted sum over the events at which it is at risk.</summary>
+    public double[] SumEventsAtRisk(ReadOnlySpan<double> ofEvents)
+    {
+        var before = new double[ofEvents.Length + 1];
+        for (var e = 0; e < ofEvents.Length; e++)
+            before[e + 1] = before[e] + ofEvents[e];
+        double[] tree = [.. new double[ofEvents.Length], .. ofEvents];
+        for (var node = ofEvents.Length - 1; node > 0; node--)
+            tree[node] = tree[2 * node] + tree[2 * node + 1];
+        var sums = Array.ConvertAll(
+            _atRisk, range => range.First == 0 ? before[range.End] : ListNodes(range).Sum(node => tree[node]));
+        foreach (var (first, end) in _ties)
+        {
+            var tied = 0.0;
+            for (var e = first; e < end; e++)
+                tied += _isBreslow ? ofEvents[e] : ofEvents[e] * (end - e) / (end - first);
+            for (var e = first; e < end; e++)
+                sums[_events[e]] += tied;
+        }
+        return sums;
+    }
+
+    /// <summary>For each row with an event: the mean over the events at its time. 0 for a censored row.</summary>
+    public double[] AverageOwnTie(double[] ofEvents)
+    {
+        var means = new double[Rows.Length];
+        foreach (var (first, end) in _ties)
+        {
+            var mean = ofEvents[first..end].Average();
+            for (var e = first; e < end; e++)
+                means[_events[e]] = mean;
+        }
+        return means;
+    }
+
+    /// <summary>For each event: the mean over the rows that have an event at its time.</summary>
+    public double[] AverageTiedRows(double[] ofRows)
+    {
+        var means = AverageOwnTie([.. _events.Select(index => ofRows[index])]);
+        return [.. _events.Select(position => means[position])];
+    }
+
+    private int CountEventsUntil(double time, List<double> tieTimes)
+    {
+        var found = tieTimes.BinarySearch(time);
+        var last = found >= 0 ? found : ~found - 1;
+        return last < 0 ? 0 : _ties[last].End;
+    }
+
+    // The nodes that cover a range. Node n has the children 2n and 2n + 1, and the events are the leaves.
+    private IEnumerable<int> ListNodes(EventRange range)
+    {
+        for (int low = range.First + _events.Count, high = range.End + _events.Count; low < high; low /= 2, high /= 2)
+        {
+            if (low % 2 == 1)
+                yield return low++;
+            if (high % 2 == 1)
+                yield return --high;
+        }
+    }
+
+    /// <param name="Loss">Minus the log partial likelihood. Not finite if the hazards are too far apart.</param>
+    /// <param name="Risks">For each row: its weight times its hazard, relative to the largest hazard.</param>
+    /// <param name="Totals">For each event: the sum of the risks of its risk set.</param>
+    public sealed record CoxLoss(double Loss, double[] Risks, double[] Totals);
+
+    private readonly record struct EventRange(int First, int End);
+}

@@ -1,0 +1,107 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Reports;
+using FedActors.Reports.Layout;
+using FedActors.Web.Components;
+using Microsoft.AspNetCore.Antiforgery;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FedActors.Web.Server;
+
+/// <summary>One request to a console. A handler takes it as a parameter, and returns one of its answers.</summary>
+public sealed partial class ConsoleRequest(HttpContext context)
+{
+    private const int MaxReasonLength = 1000;
+
+    // A report has its style in the page, and no script.
+    private static readonly string ReportPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; "
+        + "form-action 'none'; style-src 'sha256-"
+        + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(EmbeddedFiles.Read("report.css"))))}'";
+
+    public static Fault UnknownPage { get; } = new(
+        ConsoleFaults.PageUnknown, "There is no such page.", "", "Begin at the link that 'fedactors console' prints.");
+
+    /// <summary>The name of the person who has logged in.</summary>
+    public string Person => context.User.Identity!.Name!;
+
+    public CancellationToken CancellationToken => context.RequestAborted;
+
+    /// <summary>ASP.NET calls this for a handler's parameter.</summary>
+    public static ValueTask<ConsoleRequest?> BindAsync(HttpContext context) => new(new ConsoleRequest(context));
+
+    /// <summary>A field of the form; empty if it is not there.</summary>
+    public string Read(string field) => $"{context.Request.Form[field]}".Trim();
+
+    /// <exception cref="FaultException">The form gives no reason, or a very long one.</exception>
+    public string ReadReason() => Read("reason") is { Length: > 0 and <= MaxReasonLength } reason
+        ? reason
+        : throw new FaultException(new Fault(InputFaults.Usage, "The reason is empty or too long.", "",
+            $"Go back, and write 1 to {MaxReasonLength:#,0} characters."));
+
+    public IResult Show<TPage>(string title, object view, int status = StatusCodes.Status200OK)
+    {
+        var services = context.RequestServices;
+        var console = services.GetRequiredService<IConsole>();
+        var frame = new PageFrame(console.Site, title, typeof(TPage), view, $"{context.Request.PathBase}/",
+            services.GetRequiredService<TimeProvider>().GetUtcNow());
+        if (context.User.Identity?.IsAuthenticated == true)
+        {
+            frame = frame with
+            {
+                Person = Person,
+                Menu = console.Menu,
+                Section = $"{context.Request.Path}/".Split('/')[1],
+                FormToken = services.GetRequiredService<IAntiforgery>().GetAndStoreTokens(context).RequestToken!,
+                Alarm = console.Alarm,
+                Footnote = console.Footnote,
+            };
+        }
+        return SendHtml(PageRenderer.Render<Shell>(frame), status);
+    }
+
+    public IResult ShowReport(JobResult result)
+    {
+        var report = PageRenderer.Render(result);
+        context.Response.Headers.ContentSecurityPolicy = ReportPolicy;
+        return SendHtml(report, StatusCodes.Status200OK);
+    }
+
+    /// <summary>Ends a form. A reload of the next page does not send the form again.</summary>
+    /// <param name="path">From the first page, with its names escaped.</param>
+    public IResult GoTo(string path) => Results.LocalRedirect($"{context.Request.PathBase}/{path}");
+
+    internal Task ExplainAsync(FaultException refused)
+    {
+        var number = refused.Faults[0].Number;
+        var (title, status) = refused switch
+        {
+            _ when number == ConsoleFaults.LoginNeeded => ("You are not logged in", StatusCodes.Status401Unauthorized),
+            _ when number == ConsoleFaults.PageUnknown => ("Not found", StatusCodes.Status404NotFound),
+            { ExitCode: ExitCode.CannotConnect } => ("The hub is unreachable", StatusCodes.Status503ServiceUnavailable),
+            { ExitCode: ExitCode.NotReady } => ("Not ready yet", StatusCodes.Status503ServiceUnavailable),
+            { ExitCode: ExitCode.Refused } => ("Refused", StatusCodes.Status403Forbidden),
+            { ExitCode: ExitCode.BadInput } => ("That did not work", StatusCodes.Status400BadRequest),
+            _ => ("That did not work", StatusCodes.Status500InternalServerError),
+        };
+        return Show<Problem>(title, refused.Faults, status).ExecuteAsync(context);
+    }
+
+    // Razor escapes all text. But invisible characters in a peer's text could still hide or reorder words.
+    private static IResult SendHtml(string html, int status) =>
+        Results.Text(Suspect().Replace(html, KeepIfVisible), "text/html; charset=utf-8", statusCode: status);
+
+    private static string KeepIfVisible(Match letter)
+    {
+        var code = letter.Groups[1].Success ? Convert.ToInt32(letter.Groups[1].Value, 16) : letter.Value[0];
+        return CharUnicodeInfo.GetUnicodeCategory(code) == UnicodeCategory.Format ? "" : letter.Value;
+    }
+
+    // Razor writes some characters as numbers.
+    [GeneratedRegex(@"\p{Cf}|&#x([0-9A-F]+);")]
+    private static partial Regex Suspect();
+}

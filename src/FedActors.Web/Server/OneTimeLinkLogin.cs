@@ -1,0 +1,46 @@
+using System.Net;
+using System.Security.Claims;
+using System.Security.Cryptography;
+using FedActors.Protocol.Faults;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+
+namespace FedActors.Web.Server;
+
+/// <summary>A door on loopback. A link that works once logs a person in.</summary>
+/// <param name="port">0 for a free one.</param>
+/// <param name="redeem">Uses up the code of a link. Returns its person; null if the code is not valid.</param>
+public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, TimeSpan session) : ConsoleLogin(session)
+{
+    private const string NewLink = "Get a new link: press Enter where 'fedactors console' or 'fedactors demo' runs. "
+        + "At a hospital, run 'fedactors console' again, as you did before.";
+
+    // A browser sends a cookie to every port of a host, and so to other users' programs. They cannot guess its path.
+    protected internal override PathString Root { get; } =
+        $"/{RandomNumberGenerator.GetHexString(16, lowercase: true)}";
+
+    protected internal override void Listen(KestrelServerOptions kestrel) => kestrel.Listen(IPAddress.Loopback, port);
+
+    protected internal override bool AcceptsHost(string host) => host is "127.0.0.1" or "localhost";
+
+    protected internal override void MapLogin(IEndpointRouteBuilder routes) =>
+        routes.MapGet("/login/{code}", LogInAsync).AllowAnonymous();
+
+    protected internal override Task AskForLoginAsync(HttpContext context) => throw Refuse("Your session has ended.");
+
+    private async Task<IResult> LogInAsync(string code, HttpContext context, ConsoleRequest request)
+    {
+        if (redeem(code) is { } person)
+            await context.SignInAsync(new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.Name, person)], "link")));
+        // Whoever has a session may click her link again.
+        else if (context.User.Identity?.IsAuthenticated != true)
+            throw Refuse("This link was used already, or it has expired.");
+        return request.GoTo("");
+    }
+
+    private static FaultException Refuse(string what) =>
+        new(new Fault(ConsoleFaults.LoginNeeded, what, "", NewLink));
+}

@@ -1,0 +1,200 @@
+using FedActors.Client.Connection;
+using FedActors.Client.JobFiles;
+using FedActors.Client.Signing;
+using FedActors.Client.Verification;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
+
+namespace FedActors.Client.Tests.Verification;
+
+/// <summary>A hub withholds what hospitals have signed, or uses a stranger's key or a revoked one.</summary>
+public sealed class VerifiedStudyTests
+{
+    private static readonly HospitalId[] Hospitals = [.. MadeUpStudy.NameHospitals(4)];
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+    private static readonly CompiledJob Planned = PlanWithNoise();
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+    private readonly Dictionary<string, SigningKey> _keys = [];
+    private CertificateAuthority _office;
+    private MembersFile _members;
+    private SignedStudy _first;
+
+    [OneTimeSetUp]
+    public void EnrolMembers()
+    {
+        _office = CertificateAuthority.Init(
+            Path.Combine(_folder, "office"), "test", [new HostPort("hub", 1)], passphrase: null, TimeProvider.System);
+        Enrol("hub", Role.Hub);
+        foreach (var hospital in Hospitals)
+            Enrol($"{hospital}", Role.Hospital);
+        foreach (var person in (string[])["ada", "gone", "stranger"])
+            Enrol(person, Role.Researcher);
+        _office.Revoke("gone");
+        _members = MembersFile.Open(_office.Issue(Day), _office.Fingerprint, "");
+        _first = Sign(MadeUpStudy.Plan([.. Hospitals]) with { People = ["ada", "gone"], Jobs = [Planned] }, "ada");
+    }
+
+    [OneTimeTearDown]
+    public void Close()
+    {
+        foreach (var key in _keys.Values)
+            key.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Test]
+    public void An_amendment_of_a_researcher_outside_the_study_is_refused()
+    {
+        var plan = _first.Plan with { Version = 2, Reason = "Mine.", People = ["ada", "stranger"] };
+
+        var refusal = Assert.Throws<FaultException>(() => Check(Sign(plan, "stranger"), [], []))!;
+
+        Assert.That(refusal.Faults[0].Number, Is.EqualTo(StudyFaults.SignatureWrong));
+    }
+
+    [Test]
+    public void A_version_with_a_revoked_key_needs_a_hospital_that_has_kept_it()
+    {
+        var forged = Sign(_first.Plan with { Version = 2, Reason = "More." }, "gone");
+        var doubt = new StudyProtocol.RequestVerdict(forged.Hash, Verdict.Refused, "Who?", JobFaults.SignerUnknown);
+        var refusal = new StudyEvidence.Entry(Hospitals[0], doubt.SignedBy(_keys["h1"]));
+
+        Assert.Throws<FaultException>(() => Check(forged, [], []));
+        Assert.Throws<FaultException>(() => Check(forged, [refusal], []));
+        Assert.That(Check(forged, [Answer(forged, Hospitals[0], hasBegun: false)], []).Plan.Version, Is.EqualTo(2));
+    }
+
+    [Test]
+    public void A_revoked_key_can_invent_neither_a_job_nor_a_further_run()
+    {
+        var invented = CompiledJob.Seal(Planned.Terms with { Name = "other" }, "{ }");
+        var amended = Sign(_first.Plan with { Version = 2, Reason = "More." }, "ada");
+        CompiledJob[] listed = [Planned, invented, Planned.Rename("job.run2")];
+        var jobs = Array.ConvertAll(listed, job => Submit(job, "gone"));
+
+        var study = Check(amended, [Answer(amended, Hospitals[0], hasBegun: true)], jobs);
+
+        Assert.That(study.Jobs.Select(job => job.Terms.Name), Is.EqualTo(["job"]));
+    }
+
+    [TestCase(true, 1)]
+    [TestCase(false, 2)]
+    public void An_amendment_gives_a_new_revision_only_to_a_job_that_has_not_begun(bool hasBegun, int expected)
+    {
+        var old = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 1 }));
+        var updated = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2 }));
+        var other = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2, Patients = 9 }));
+        var second = Sign(_first.Plan with { Version = 2, Reason = "More.", Jobs = [old] }, "ada");
+        var study = Check(second, [Answer(second, Hospitals[0], hasBegun)], hasBegun ? [Submit(Planned, "ada")] : []);
+
+        var jobs = PlannedRuns.KeepRevisions([updated, other], study);
+
+        Assert.That(jobs.Select(job => JobContext.Read(job).Settings.Revision), Is.EqualTo([expected, 2]));
+    }
+
+    [Test]
+    public void A_notebook_keeps_the_labels_that_a_column_first_had_in_the_study()
+    {
+        var memory = new LocalStudyStore(Path.Combine(_folder, "studies"), Assert.Fail);
+        var drug = new DeclaredColumn("drug", ColumnType.Boolean) { Label = "Heparin" };
+        var age = new DeclaredColumn("age", ColumnType.Number) { Label = "Age" };
+        memory.KeepLabels("one", [drug]);
+
+        var columns = memory.KeepLabels("one", [age, drug with { Label = "Aspirin" }]);
+
+        Assert.That(columns.Select(column => column.Label), Is.EqualTo(["Heparin", "Age"]));
+    }
+
+    [Test]
+    public void A_job_that_she_has_submitted_counts_although_the_hub_hides_it()
+    {
+        var amended = Sign(_first.Plan with { Version = 2, Reason = "Later." }, "ada");
+
+        var study = Check(amended, [], [], own: [Submit(Planned, "ada")]);
+
+        Assert.That(study.FindSubmission(Planned)?.Study, Is.EqualTo(_first.Hash));
+    }
+
+    [TestCase(3, false, "job.run2")]
+    [TestCase(3, true, "job")]
+    [TestCase(2, false, "job")]
+    public void A_job_with_noise_runs_again_only_if_each_hospital_has_signed_that_it_has_not_begun(
+        int heard, bool hasOneBegun, string name)
+    {
+        var plan = _first.Plan with { Version = 2, Reason = "One has left.", Hospitals = [.. Hospitals[..3]] };
+        var fewer = Sign(plan, "ada");
+        var answers = Hospitals[..heard].Select(one => Answer(fewer, one, hasOneBegun && one == Hospitals[0]));
+
+        var study = Check(fewer, [.. answers], [Submit(Planned, "ada")]);
+
+        var chosen = PlannedRuns.Choose(Planned, study, new ProgressLog(_ => { }, TimeProvider.System));
+        Assert.That(chosen.Terms.Name, Is.EqualTo(name));
+    }
+
+    // A hospital signs such an answer about a version that it does not keep, or that is not its newest.
+    [TestCase(false, "job")]
+    [TestCase(true, "job.run2")]
+    public void An_answer_without_a_list_of_jobs_denies_nothing_unless_the_study_is_unused(bool isUnused, string name)
+    {
+        var plan = _first.Plan with { Version = 2, Reason = "One has left.", Hospitals = [.. Hospitals[..3]] };
+        var fewer = Sign(plan, "ada");
+        var bare = new StudyProtocol.RequestVerdict(fewer.Hash, Verdict.Pending) { IsUnused = isUnused };
+        var answers = Hospitals[..3].Select(one => new StudyEvidence.Entry(one, bare.SignedBy(_keys[$"{one}"])));
+
+        var study = Check(fewer, [.. answers], [Submit(Planned, "ada")]);
+
+        var chosen = PlannedRuns.Choose(Planned, study, new ProgressLog(_ => { }, TimeProvider.System));
+        Assert.That(chosen.Terms.Name, Is.EqualTo(name));
+    }
+
+    private static CompiledJob PlanWithNoise()
+    {
+        const string Text = """
+            job {
+              name = job, analysis = describe, privacy { mode = patient-distributed, epsilon = 1 }
+              dictionary.age { type = number, minimum = 0, maximum = 100, step = 1 }
+            }
+            """;
+        var study = MadeUpStudy.Plan([.. Hospitals]);
+        return JobSubmission.Prepare(new JobSource(Text, "job.conf").Open(study), study).Job;
+    }
+
+    private void Enrol(string name, Role role)
+    {
+        var folder = new IdentityFolder(Path.Combine(_folder, name));
+        var invitation = InvitationFile.Read(_office.Invite(name, role, _folder, Day));
+        _office.Admit([folder.Join(invitation, TimeProvider.System.GetUtcNow())]);
+        _keys[name] = SigningKey.Own(PrivateFile.Read(folder.KeyFile));
+    }
+
+    private SignedStudy Sign(StudyPlan plan, string author) =>
+        SignedStudy.Sign(_office.Fingerprint, plan, author, _keys[author]);
+
+    private JobHeader Submit(CompiledJob job, string author) =>
+        MadeUpStudy.Wrap(job, _first.Hash, author).SignedBy(_keys[author]).ToHeader();
+
+    private StudyEvidence.Entry Answer(SignedStudy study, HospitalId hospital, bool hasBegun)
+    {
+        var use = new StudyProtocol.StudyUse(
+            new SignedSnapshot(hospital, SnapshotName.None), JobsLeft: 0, Reviews: false, Outdated: [], Held: [],
+            new StudyTimeline(default, [], [], hasBegun ? [new BegunJob(Planned.Terms.FullName, default, 1, 1)] : []));
+        var answer = new StudyProtocol.RequestVerdict(study.Hash, Verdict.Approved) { Use = use };
+        return new StudyEvidence.Entry(hospital, answer.SignedBy(_keys[$"{hospital}"]));
+    }
+
+    private VerifiedStudy Check(
+        SignedStudy second, StudyEvidence.Entry[] answers, JobHeader[] jobs, JobHeader[]? own = null)
+    {
+        var evidence = new StudyEvidence([_first], [.. answers], [.. jobs]);
+        var reply = StudyDetails.Describe(second, evidence, times: [default, default], away: [], jobs: []);
+        return VerifiedStudy.Check(reply, _first.Plan.Name, _members, own ?? []);
+    }
+}

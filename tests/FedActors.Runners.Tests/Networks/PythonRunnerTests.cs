@@ -1,0 +1,82 @@
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
+using FedActors.Runners.Networks;
+using FedActors.Runners.Processes;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Runners.Tests.Networks;
+
+/// <summary>The node's side of the pipes. A made-up interpreter stands for both processes, and obeys each
+/// file.</summary>
+[Category(Needs.Programs)]
+[Platform(Include = "Linux")]
+public sealed class PythonRunnerTests : IDisposable
+{
+    private const string Interpreter = """
+        #!/usr/bin/python3
+        import os, struct, threading
+        from fedactors.networks._frames import serve
+
+        def handle(message, body):
+            if message["type"] == "read":
+                return {}, struct.pack("f", eval(body.decode()))
+            if message["type"] == "predict":
+                kept = b"x" * (400 << 20)
+                threading.Event().wait()
+            return {"block": 1, "sizes": [1, 1, 1]}, b""
+
+        serve(handle)
+        """;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+    private readonly List<string> _log = [];
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public async Task A_file_that_crashes_the_decoder_costs_only_itself_and_the_log_does_not_name_it()
+    {
+        File.WriteAllText(Path.Combine(_folder, "miller"), "os.abort()");
+        File.WriteAllText(Path.Combine(_folder, "smith"), "0.5");
+        await using var runner = Open();
+
+        Assert.That(await runner.ReadAsync(0, "miller", default), Is.Null);
+        Assert.That(await runner.ReadAsync(0, "smith", default), Is.EqualTo([0.5f]));
+        Assert.That(_log.Single(), Does.Contain("decoder ended").And.Not.Contain("miller"));
+    }
+
+    [Test]
+    public async Task The_processes_see_no_file_of_a_patient_and_a_name_cannot_leave_the_folder()
+    {
+        var path = Path.Combine(_folder, "scan");
+        File.WriteAllText(path, $"os.path.exists('{path}')");
+        await using var runner = Open();
+
+        Assert.That(await runner.ReadAsync(0, "scan", default), Is.EqualTo([0f]));
+        foreach (var name in (string[])[path, $"../{Path.GetFileName(_folder)}/scan", ".", "absent"])
+            Assert.That(await runner.ReadAsync(0, name, default), Is.Null, name);
+    }
+
+    [Test]
+    public async Task A_runner_beyond_its_memory_is_ended()
+    {
+        await using var runner = Open();
+
+        await Assert.ThatAsync(
+            async () => await runner.ComputeAsync(NetworkPass.Prediction, [0], new RowBlock(1, 1), [[0]], default),
+            Throws.InstanceOf<FaultException>().With.Message.Contain("FA-4153").And.Message.Contain("more memory"));
+    }
+
+    private PythonRunner Open()
+    {
+        Needs.RequireProgram(Needs.Python, "python3-numpy");
+        var python = Path.Combine(_folder, "python");
+        File.WriteAllText(python, Interpreter);
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(python, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        var network = new NetworkDescription("", [new ImageColumn("scan", [1, 1, 1])], [], OutcomeKind.Binary, 1);
+        var environment = new PythonEnvironment("default", python, "node.conf") { Memory = 300 << 20 };
+        return new PythonRunner(environment, new RunnerJob(network, GraphPath: python, [_folder]), _log.Add);
+    }
+}
