@@ -169,7 +169,8 @@ internal sealed class Encoder : IDisposable
         catch (NotSupportedException e)
         {
             throw new FaultException(new Fault(ImageFaults.EncoderNotSelfContained,
-                UntrustedText.Safe($"An encoder may read only its own file and one image, so it cannot have {e.Message}."),
+                UntrustedText.Safe(
+                    $"An encoder may read only its own file and one image, so it cannot have {e.Message}."),
                 _path, "Export it in evaluation mode, with standard operators, and with its weights inside the file. "
                     + "See docs/images.md."));
         }

@@ -13,7 +13,7 @@ namespace FedActors.PetabridgeCmd;
 /// with the connection. Parent: Petabridge.Cmd. Children: none.
 /// </summary>
 #pragma warning disable CA1001 // Akka never disposes actors. PostStop disposes the field.
-public sealed class FedCommandActor : CommandHandlerActor
+internal sealed class FedCommandActor : CommandHandlerActor
 #pragma warning restore CA1001
 {
     private readonly OperatorHub _hub;

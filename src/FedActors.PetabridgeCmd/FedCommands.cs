@@ -8,7 +8,7 @@ namespace FedActors.PetabridgeCmd;
 /// The operator commands as Petabridge.Cmd commands. <c>rounds watch</c> is called <c>fed rounds-watch</c>. Every value
 /// has a switch, because <c>pbm</c> has no positional values.
 /// </summary>
-public static class FedCommands
+internal static class FedCommands
 {
     /// <summary>The first word of every command.</summary>
     public const string Name = "fed";

@@ -7,7 +7,7 @@ namespace FedActors.TestKit;
 public static class ClusterMember
 {
     /// <summary>Completes when the node is up. A node that has only joined does not count towards a majority.</summary>
-    public static Task IsUp(NodeHost node)
+    internal static Task IsUp(NodeHost node)
     {
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Cluster.Get(node.System).RegisterOnMemberUp(() => up.TrySetResult());

@@ -10,7 +10,7 @@ public static class LogLine
 {
     /// <summary>Collects a node's log lines from now on.</summary>
     /// <param name="name">The name that labels each line.</param>
-    public static void Keep(NodeHost node, string name, ConcurrentQueue<string> lines) =>
+    internal static void Keep(NodeHost node, string name, ConcurrentQueue<string> lines) =>
         Keep(node.System, name, lines);
 
     /// <inheritdoc cref="Keep(NodeHost, string, ConcurrentQueue{string})"/>

@@ -16,7 +16,7 @@ public sealed class NodeHistory
 
     /// <summary>Completes when the node has logged a line with this text, now or earlier. It uses up the lines before.
     /// </summary>
-    public static async Task WaitFor(NodeHost node, string text)
+    internal static async Task WaitFor(NodeHost node, string text)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(120));
         var lines = Histories.GetValue(node, _ => throw new ArgumentException("Use SmallFederation.StartNode."))._lines;
@@ -27,7 +27,7 @@ public sealed class NodeHistory
         }
     }
 
-    public void AttachTo(NodeHost node) => Histories.Add(node, this);
+    internal void AttachTo(NodeHost node) => Histories.Add(node, this);
 
     public LogListener Listen() => new(line => _lines.Writer.TryWrite(line));
 }

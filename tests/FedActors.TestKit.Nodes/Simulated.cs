@@ -8,7 +8,7 @@ using FedActors.Simulation.Runs;
 namespace FedActors.TestKit;
 
 /// <summary>Short ways to a simulation and its parts.</summary>
-public static class Simulated
+internal static class Simulated
 {
     extension(SimulatedJob job)
     {
@@ -37,7 +37,7 @@ public static class Simulated
 }
 
 /// <summary>Short ways to the comparison of a simulated training.</summary>
-public static class ComparedOutcome
+internal static class ComparedOutcome
 {
     extension(RunOutcome outcome)
     {

@@ -205,7 +205,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <inheritdoc cref="WriteHub"/>
     /// <returns>The hub's node, once it leads and accepts hospitals.</returns>
-    public async Task<NodeHost> StartHub(string section, string node = "")
+    internal async Task<NodeHost> StartHub(string section, string node = "")
     {
         var hub = await StartAsync(WriteHub(section, node));
         await hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(60));
@@ -214,7 +214,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>Starts the hub, and submits a job that <see cref="WriteJob"/> has written.</summary>
     /// <inheritdoc cref="StartHub"/>
-    public async Task<NodeHost> StartHubWith(string job, string section = "", string node = "")
+    internal async Task<NodeHost> StartHubWith(string job, string section = "", string node = "")
     {
         var hub = await StartHub(section, node);
         await SubmitAsync(job);
@@ -224,12 +224,12 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <summary>Submits a job that <see cref="WriteJob"/> has written, as its researcher would.</summary>
     public Task SubmitAsync(string job) => Study.SubmitAsync(Office.PathOf("hub", $"{job}.conf"));
 
-    public Task<NodeHost> StartHospital(string hospital, string section = "", string heldOut = "false") =>
+    internal Task<NodeHost> StartHospital(string hospital, string section = "", string heldOut = "false") =>
         StartAsync(WriteHospital(hospital, section: section, heldOut: heldOut));
 
     /// <summary>Starts a hospital that holds patients out. Only seven patients of all hospitals have the outcome, so
     /// the study needs <c>minimum-count = 1</c>.</summary>
-    public Task<NodeHost> StartHoldingOut(string hospital, string heldOut)
+    internal Task<NodeHost> StartHoldingOut(string hospital, string heldOut)
     {
         WritePolicy(hospital, hasLedger: !File.Exists(LedgerFile(hospital)));
         return StartHospital(hospital, PrivacySection, heldOut);
@@ -284,7 +284,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             await StartHospital(hospital);
     }
 
-    public async Task<NodeHost> StartAsync(string file, TrainerFactory? load = null)
+    internal async Task<NodeHost> StartAsync(string file, TrainerFactory? load = null)
     {
         Study.Approve(file);
         var node = await StartNode(NodeFile.Read(file), load: load);
@@ -293,7 +293,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     /// <summary>Starts a node as its program does.</summary>
-    public static async Task<NodeHost> StartNode(
+    internal static async Task<NodeHost> StartNode(
         NodeOptions options, TimeProvider? clock = null, TrainerFactory? load = null)
     {
         var log = new NodeHistory();

@@ -17,7 +17,7 @@ public abstract class StudyFixture
     [TearDown]
     public async Task StopNodesAsync() => await Federation.DisposeAsync();
 
-    protected async Task<NodeHost> StartAsync(string section = "", string hubSection = "", string node = "")
+    private protected async Task<NodeHost> StartAsync(string section = "", string hubSection = "", string node = "")
     {
         var hub = await Federation.StartHub(hubSection, node);
         foreach (var hospital in StudyHospitals)

@@ -34,7 +34,7 @@ public static class Releases
     }
 
     /// <summary>The job's training, but on this grid.</summary>
-    public static PrivateTraining OnGrid(TrainingJob job, QuantizationGrid grid, IRandomSource random) =>
+    internal static PrivateTraining OnGrid(TrainingJob job, QuantizationGrid grid, IRandomSource random) =>
         new(job, SumOnGrid(job, grid, random), random);
 
     private static NoisySum SumOnGrid(TrainingJob job, QuantizationGrid grid, IRandomSource random) =>

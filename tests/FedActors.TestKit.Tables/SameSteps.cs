@@ -8,18 +8,18 @@ public enum Algorithm { FedAvg, Newton, FedAvgM, FedProx, FedAdam, FedYogi, FedA
 /// <summary>Makes each algorithm from the same steps.</summary>
 public static class SameSteps
 {
-    public static FedAvg Take(int rounds, int localSteps, double learningRate, int? batchSize, double l2) =>
+    internal static FedAvg Take(int rounds, int localSteps, double learningRate, int? batchSize, double l2) =>
         new() { Rounds = rounds, LocalSteps = localSteps, LearningRate = learningRate, BatchSize = batchSize, L2 = l2 };
 
     /// <summary>Another algorithm with these rounds, steps and penalty.</summary>
     /// <param name="own">Its further keys. Null: their defaults.</param>
-    public static TrainingAlgorithm As(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
+    internal static TrainingAlgorithm As(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
         algorithm == Algorithm.Newton
             ? new Newton { Rounds = steps.Rounds, L2 = steps.L2 }
             : steps.AsLocal(algorithm, own);
 
     /// <inheritdoc cref="As"/>
-    public static FedAvg AsLocal(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
+    internal static FedAvg AsLocal(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
         Create(algorithm, own ?? new FurtherKeys()) with
         {
             Rounds = steps.Rounds,

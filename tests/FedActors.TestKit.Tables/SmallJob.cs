@@ -63,7 +63,7 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
     public SmallJob WithModel(Func<ModelSettings, ModelSettings> change) =>
         this with { Train = Train with { Model = change(Train.Model) } };
 
-    public SmallJob WithTraining(Func<FedAvg, TrainingAlgorithm> change) =>
+    internal SmallJob WithTraining(Func<FedAvg, TrainingAlgorithm> change) =>
         this with { Train = Train with { Training = change((FedAvg)Train.Training) } };
 
     public SmallJob WithEvaluation(Func<EvaluationPlan, EvaluationPlan> change) =>

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Cli.Faults;
 
 /// <summary>The faults of files that only a command reads.</summary>
-public static class CommandFaults
+internal static class CommandFaults
 {
     /// <summary>A CSV file for <c>fedactors privacy --from</c> is empty, or a row has more or fewer fields than the
     /// header.</summary>

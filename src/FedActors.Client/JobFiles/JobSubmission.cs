@@ -6,7 +6,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Client.JobFiles;
 
 /// <summary>A job as a researcher signs it for her study.</summary>
-public sealed record JobSubmission(CompiledJob Job)
+internal sealed record JobSubmission(CompiledJob Job)
 {
     /// <summary>The job's files with their contents. They stay if the hub's copy of the job replaces this one.
     /// </summary>

@@ -10,7 +10,7 @@ namespace FedActors.Client.JobFiles;
 /// <summary>The weights from which a script's training starts.</summary>
 /// <param name="Tensors">As <see cref="ModelPlan.Tensors"/>.</param>
 /// <param name="Model">All weights, in the order of the tensors.</param>
-public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Model)
+internal sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Model)
 {
     /// <param name="path">A file in the format safetensors, which the script writes if it runs alone.</param>
     /// <exception cref="FaultException">The file is missing, or is not of this format.</exception>

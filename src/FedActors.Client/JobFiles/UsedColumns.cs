@@ -8,7 +8,7 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Client.JobFiles;
 
 /// <summary>Finds the columns that a job reads.</summary>
-public static class UsedColumns
+internal static class UsedColumns
 {
     /// <summary>The job with only the columns that it uses. So it stays the same if a dataset or a study gains a
     /// column. A job that takes all columns takes those of its study.</summary>

@@ -5,7 +5,7 @@ namespace FedActors.Client.Notebooks;
 
 /// <summary>The statistics of a whole regression, as R's <c>glm</c> and <c>coxph</c> define them. A figure that is
 /// hidden, or that the model lacks, is NaN.</summary>
-public sealed class FitSummary(JobResult result)
+internal sealed class FitSummary(JobResult result)
 {
     private readonly Dictionary<string, double> _statistics =
         StatisticRow.Fit.Read(result).ToDictionary(row => row.Statistic, row => row.Value);

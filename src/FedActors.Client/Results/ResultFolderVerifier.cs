@@ -22,7 +22,7 @@ public sealed record VerifiedFiles(
 /// Compares an exported folder with what its hospitals signed. They sign only <c>result.json</c> and the model's
 /// parameters. All other files follow from these two, so the check writes them again and compares their bytes.
 /// </summary>
-public sealed class ResultFolderVerifier(string path)
+internal sealed class ResultFolderVerifier(string path)
 {
     private const string ResultFile = "result.json";
     private const string WeightsFile = "model.safetensors";

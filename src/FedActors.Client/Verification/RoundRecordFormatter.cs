@@ -7,7 +7,7 @@ using FedActors.Runtime.Api;
 namespace FedActors.Client.Verification;
 
 /// <summary>Turns the hospitals' records of rounds into replies, sentences and curves.</summary>
-public static class RoundRecordFormatter
+internal static class RoundRecordFormatter
 {
     private const int MaxPoints = 200;
 

@@ -9,7 +9,7 @@ namespace FedActors.Client.Verification;
 
 /// <summary>Handles what the hub says and nobody has signed. It may be shown, marked as the hub's word and without
 /// control characters. Nothing may be signed because of it.</summary>
-public static class UnverifiedReply
+internal static class UnverifiedReply
 {
     /// <summary>Stands before a sentence of the hub.</summary>
     public const string Lead = "The hub says: ";

@@ -4,7 +4,7 @@ namespace FedActors.Core.Numerics;
 /// Finds the root of a monotone function between two ends. Uses inverse quadratic steps where they are safe, and halves
 /// the bracket otherwise. Source: Chandrupatla, Advances in Engineering Software 28 (1997).
 /// </summary>
-public static class BracketedRoot
+internal static class BracketedRoot
 {
     /// <summary>
     /// Returns an argument at which <paramref name="function"/> is at most 0. Within a relative

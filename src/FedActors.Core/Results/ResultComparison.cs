@@ -6,7 +6,7 @@ namespace FedActors.Core.Results;
 /// Compares two versions of a <c>result.json</c>. Keys, their order and all texts must be equal. Numbers may differ a
 /// little, because p-values and intervals use functions whose last bits depend on the platform.
 /// </summary>
-public static class ResultComparison
+internal static class ResultComparison
 {
     /// <summary>The largest difference of two numbers, relative to the larger one.</summary>
     public const double Tolerance = 1e-9;

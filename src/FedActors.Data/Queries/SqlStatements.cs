@@ -6,7 +6,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Data.Queries;
 
 /// <summary>Runs short statements.</summary>
-public static class SqlStatements
+internal static class SqlStatements
 {
     /// <summary>DuckDB's syntax tree of a query.</summary>
     internal static JsonNode TreeOf(DbConnection connection, string query) => JsonNode.Parse(

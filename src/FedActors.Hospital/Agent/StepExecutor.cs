@@ -27,7 +27,7 @@ namespace FedActors.Hospital.Agent;
 /// update can leave. It blocks on data and disks, so its host gives it a thread of its own, and one task at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
-public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
+internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 {
     /// <summary>Machine → trainer. Answered by a <see cref="Result"/>.</summary>
     /// <param name="CancellationToken">Cancelled once nobody needs the update any more.</param>

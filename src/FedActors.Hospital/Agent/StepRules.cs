@@ -11,7 +11,7 @@ namespace FedActors.Hospital.Agent;
 /// Checks the step that a hospital has derived against its policy. No rule sees a patient, because a refusal must not
 /// reveal one. But a step can follow from sums. So after the first round only researchers may read the reason.
 /// </summary>
-public static class StepRules
+internal static class StepRules
 {
     /// <summary>Why the hospital does not answer this round; null if it does.</summary>
     public static RoundRefusal? Check(RoundTask round, HospitalSite site)

@@ -13,7 +13,7 @@ namespace FedActors.Hospital.Agent;
 /// Runs the <see cref="StepExecutor"/> of one job on a thread of its own. So a long round delays no other job. Parent:
 /// HospitalAgent. Children: none.
 /// </summary>
-public sealed class StepWorker : ReceiveActor
+internal sealed class StepWorker : ReceiveActor
 {
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(30);
 

@@ -19,7 +19,7 @@ namespace FedActors.Hospital.Agent;
 /// It writes to the disk, so its host gives it a thread of its own, and one question at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
-public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
+internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 {
     /// <summary>The most characters that one person can store in studies that were never approved, with their jobs. A
     /// stolen key must not fill the disk.</summary>

@@ -8,7 +8,7 @@ namespace FedActors.Hospital.Agent;
 
 /// <summary>Runs a hospital's <see cref="StudyInbox"/> on a thread of its own, because it waits for the disk. If it
 /// fails, the hub asks again. Parent: HospitalAgent. Children: none.</summary>
-public sealed class StudyWorker : ReceiveActor
+internal sealed class StudyWorker : ReceiveActor
 {
     public StudyWorker(HospitalSite site)
     {

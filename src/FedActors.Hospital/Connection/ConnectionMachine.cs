@@ -19,7 +19,7 @@ namespace FedActors.Hospital.Connection;
 /// </summary>
 /// <param name="roster">Returns the current list of members.</param>
 /// <param name="checkExpiry">Returns a fault if the members file has expired.</param>
-public sealed class ConnectionMachine(
+internal sealed class ConnectionMachine(
     HospitalId hospital, SigningKey key, Func<Roster> roster, IRandomSource random, Func<Fault?> checkExpiry)
     : StateMachine
 {

@@ -19,7 +19,7 @@ namespace FedActors.Hospital.Sessions;
 /// disk, so only the <see cref="SessionWorker"/> makes them. Not thread-safe.
 /// </summary>
 /// <param name="buffers">The job's large arrays. The session shares them with the trainer and the connection.</param>
-public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : IDisposable
+internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) : IDisposable
 {
     private readonly JobReplay _replay = new(protection, buffers);
     private readonly ProgressReporter _reporter = new();

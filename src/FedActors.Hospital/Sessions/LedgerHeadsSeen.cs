@@ -5,4 +5,4 @@ namespace FedActors.Hospital.Sessions;
 
 /// <summary>The only event of a hospital's journal, and its snapshot: other hospitals have signed newer heads of their
 /// privacy ledgers. Approvals, charges and releases have files of their own, because people read them.</summary>
-public sealed record LedgerHeadsSeen(ImmutableArray<SignedLedgerHead> Heads);
+internal sealed record LedgerHeadsSeen(ImmutableArray<SignedLedgerHead> Heads);

@@ -12,7 +12,7 @@ namespace FedActors.Hospital.Sessions;
 /// <summary>The hub chooses the hospitals and the kind of an attempt. These rules limit its choice, so that it cannot
 /// get two sums whose difference is a single vector, unless the officer has approved the level trusted. See
 /// SecureAggregation.md, "Offer".</summary>
-public static class OfferRules
+internal static class OfferRules
 {
     /// <summary>Why the hospital masks no vector for this offer; null if it does.</summary>
     /// <param name="study">The study's hospitals, sorted.</param>

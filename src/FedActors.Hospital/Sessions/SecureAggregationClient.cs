@@ -16,7 +16,7 @@ namespace FedActors.Hospital.Sessions;
 
 /// <summary>One job's keys at a hospital: the job keys of its key file, the current key generation, and the open
 /// attempt. See SecureAggregation.md.</summary>
-public sealed class SecureAggregationClient : ISumProtection
+internal sealed class SecureAggregationClient : ISumProtection
 {
     private JobKeys? _keys;
 

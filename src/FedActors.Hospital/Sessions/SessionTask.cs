@@ -9,7 +9,7 @@ namespace FedActors.Hospital.Sessions;
 /// <summary>One request to a <see cref="JobSession"/>. The job's <see cref="SessionWorker"/> runs such tasks one
 /// after the other, so that the <see cref="HospitalMachine"/> can answer meanwhile. No task sees a patient.</summary>
 /// <param name="Request">A message of the hub, or a <see cref="SessionRequest"/>.</param>
-public sealed record SessionTask(JobSession Session, object Request, SessionContext Context)
+internal sealed record SessionTask(JobSession Session, object Request, SessionContext Context)
 {
     /// <summary>Worker → machine. The machine writes the events and carries out the effects, unless the job has lost
     /// its approval meanwhile.</summary>
@@ -24,7 +24,7 @@ public sealed record SessionTask(JobSession Session, object Request, SessionCont
 }
 
 /// <summary>What a hospital's machine asks of a session, beside the hub's messages.</summary>
-public abstract record SessionRequest
+internal abstract record SessionRequest
 {
     /// <summary>Send this vector. The release record has its entry.</summary>
     /// <param name="Update">The session owns it. Null for the vector that the session has kept.</param>

@@ -4,7 +4,7 @@ namespace FedActors.Hospital.Sessions;
 
 /// <summary>Runs each <see cref="SessionTask"/> of one job, on a thread of its own. Parent: HospitalAgent. Children:
 /// none.</summary>
-public sealed class SessionWorker : ReceiveActor
+internal sealed class SessionWorker : ReceiveActor
 {
     public SessionWorker() => Receive<SessionTask>(task => Sender.Tell(task.Run()));
 

@@ -10,7 +10,7 @@ namespace FedActors.Hospital.Sessions;
 /// <param name="Job">As <see cref="SignedJob.Hash"/>.</param>
 /// <param name="Outcome">The bytes of the <see cref="JobOutcome"/>.</param>
 /// <param name="Answers">The bytes of each <see cref="ResultAnswer"/> that this hospital holds, its own first.</param>
-public sealed record StoredResult(Digest Job, byte[] Outcome, ImmutableArray<byte[]> Answers)
+internal sealed record StoredResult(Digest Job, byte[] Outcome, ImmutableArray<byte[]> Answers)
 {
     /// <summary>As <see cref="SealedResult.Name"/>; default for an imported result.</summary>
     public Digest Sealed { get; init; }

@@ -8,7 +8,7 @@ using FedActors.Runtime.Transport;
 namespace FedActors.Hospital.Setup;
 
 /// <summary>How a hospital reaches its hub.</summary>
-public enum HubConnectionMode
+internal enum HubConnectionMode
 {
     /// <summary>The hospital connects to the hub. It accepts no connections.</summary>
     Outbound = 1,

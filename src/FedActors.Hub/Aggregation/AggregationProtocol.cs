@@ -17,7 +17,7 @@ namespace FedActors.Hub.Aggregation;
 /// </code>
 /// The aggregator keeps nothing that the supervisor cannot send again.
 /// </summary>
-public static class AggregationProtocol
+internal static class AggregationProtocol
 {
     public interface IAggregationMessage : IWireMessage
     {

@@ -13,7 +13,7 @@ namespace FedActors.Hub.Aggregation;
 /// under a key that only the hospitals have, so the aggregator can read neither an update nor the sum. Messages:
 /// <see cref="AggregationProtocol"/>.
 /// </summary>
-public sealed class AggregatorMachine : StateMachine
+internal sealed class AggregatorMachine : StateMachine
 {
     // One sum for each group of hospitals with the same view of the round. Usually there is one group.
     private readonly Dictionary<int, VectorSum> _sums = [];

@@ -9,7 +9,7 @@ using static FedActors.Runtime.Api.RoundGrid;
 namespace FedActors.Hub.Api;
 
 /// <summary>The hub's side of <c>rounds grid</c>.</summary>
-public static class GridReport
+internal static class GridReport
 {
     /// <param name="hospitals">Those of the job's study.</param>
     /// <param name="last">The last round to show; null for the newest.</param>

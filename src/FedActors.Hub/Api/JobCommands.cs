@@ -10,7 +10,7 @@ using static FedActors.Runtime.Commands.OperatorRequest;
 namespace FedActors.Hub.Api;
 
 /// <summary>The hub's commands that submit, show and change jobs.</summary>
-public static class JobCommands
+internal static class JobCommands
 {
     internal static async Task<HubReply> SubmitAsync(
         OperatorHub hub, SubmitJob request, CancellationToken cancellationToken)

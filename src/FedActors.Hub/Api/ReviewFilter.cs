@@ -11,7 +11,7 @@ namespace FedActors.Hub.Api;
 /// ends a job early, so the number of rounds would tell what the officer may want to keep. The
 /// <see cref="OperatorHub"/> passes everything that a researcher's command reads through this screen.
 /// </summary>
-public static class ReviewFilter
+internal static class ReviewFilter
 {
     /// <summary>The job as its researchers may see it.</summary>
     public static SchedulerProtocol.JobView Apply(SchedulerProtocol.JobView view)

@@ -11,7 +11,7 @@ using FedActors.Runtime.Commands;
 namespace FedActors.Hub.Api;
 
 /// <summary>Describes rounds as replies, and says why a job waits.</summary>
-public static class RoundReport
+internal static class RoundReport
 {
     /// <summary>The job's open round, or the reason why the job waits.</summary>
     public static HubReply Now(

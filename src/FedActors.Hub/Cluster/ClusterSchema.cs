@@ -11,7 +11,7 @@ namespace FedActors.Hub.Cluster;
 /// The long messages of the <see cref="AggregationProtocol"/> between the nodes of a hub, as Protobuf. No hospital
 /// reads or sends them. <see cref="ControlSerializer"/> has the short ones.
 /// </summary>
-public static class ClusterSchema
+internal static class ClusterSchema
 {
     /// <summary>A change needs a new <see cref="ProtocolVersion.Current"/>.</summary>
     public static RecordSchema Records { get; } = new(

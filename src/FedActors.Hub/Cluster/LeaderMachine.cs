@@ -15,7 +15,7 @@ namespace FedActors.Hub.Cluster;
 /// A node without the turn goes back to Idle from Claiming and Reading, too. It has resigned only when it is there.
 /// </summary>
 /// <param name="timeout">How long an operator waits for an answer.</param>
-public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
+internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
 {
     /// <summary>Host → machine. The first input.</summary>
     public sealed record StartLeader;

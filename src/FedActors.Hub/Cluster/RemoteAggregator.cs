@@ -22,7 +22,7 @@ namespace FedActors.Hub.Cluster;
 ///      │ ◀────────── Envelope, Pulse ───────▶ │   the AggregationProtocol
 /// </code>
 /// </summary>
-public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
+internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 {
     private sealed record Tick : INoSerializationVerificationNeeded;
 

@@ -18,7 +18,7 @@ namespace FedActors.Hub.Gateway;
 /// messages that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes
 /// each answer to the actor that asked this hospital. Each such actor has one conversation, and they count from 1.
 /// </summary>
-public sealed class GatewayMachine(HubIdentity identity) : StateMachine
+internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 {
     /// <summary>
     /// A hub's actor → gateway. Sends the message to a hospital. The hospital's answers go to the sender.

@@ -12,7 +12,7 @@ namespace FedActors.Hub.Gateway;
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
 /// <param name="timeout">How long a hospital may be away.</param>
-public class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSpan timeout, TimeProvider clock)
+internal class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSpan timeout, TimeProvider clock)
     : IHospitalView
 {
     private readonly DateTimeOffset _start = clock.GetUtcNow();

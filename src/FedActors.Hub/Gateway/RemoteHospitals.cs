@@ -11,7 +11,7 @@ namespace FedActors.Hub.Gateway;
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
 /// <param name="timeout">How long a hospital may be away.</param>
-public sealed class RemoteHospitals(Func<ImmutableArray<HospitalId>> members, TimeSpan timeout, TimeProvider clock)
+internal sealed class RemoteHospitals(Func<ImmutableArray<HospitalId>> members, TimeSpan timeout, TimeProvider clock)
     : HospitalPresence(members, timeout, clock), IHospitalDirectory
 {
     private IActorRef _gateway = ActorRefs.Nobody;

@@ -12,7 +12,7 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>Computes the links of a job's chain.</summary>
-public static class AuditChain
+internal static class AuditChain
 {
     /// <summary>Link 0.</summary>
     public static Digest Begin(FederationEvent.JobOpened job) => new CanonicalWriter("FA/audit-job/v1")

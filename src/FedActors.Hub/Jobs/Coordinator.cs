@@ -10,7 +10,7 @@ namespace FedActors.Hub.Jobs;
 /// The persistent actor that runs one federated job, round after round. <see cref="CoordinatorMachine"/> makes its
 /// decisions. Parent: JobScheduler. Children: one RoundSupervisor at a time. Persistence id: <c>coordinator-{job}</c>.
 /// </summary>
-public sealed class Coordinator : JournalingActor
+internal sealed class Coordinator : JournalingActor
 {
     private readonly HubServices _hub;
 

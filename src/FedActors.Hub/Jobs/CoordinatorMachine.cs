@@ -25,7 +25,7 @@ namespace FedActors.Hub.Jobs;
 /// The coordinator knows neither the analysis nor the model. Its journal holds each round's invitation
 /// (<see cref="RoundOffer"/>), the encrypted sums and the failed attempts. Messages: <see cref="JobProtocol"/>.
 /// </summary>
-public sealed class CoordinatorMachine : StateMachine
+internal sealed class CoordinatorMachine : StateMachine
 {
     /// <summary>Starts the supervisor of one attempt.</summary>
     /// <param name="IsMeasured">Whether the node's metrics show its phases.</param>

@@ -15,7 +15,7 @@ namespace FedActors.Hub.Jobs;
 
 /// <summary>The coordinator's state: the job, its hospitals, the sealed sums of its rounds, and the open offer.
 /// </summary>
-public sealed record FederationState
+internal sealed record FederationState
 {
     // Active hospitals store their state within 16 MiB of sums, and say so two rounds later.
     private const long MinKeptBytes = 64 << 20;

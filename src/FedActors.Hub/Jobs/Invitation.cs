@@ -8,7 +8,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>The hospitals that a round invites, or why no round can begin now.</summary>
-public abstract record Invitation
+internal abstract record Invitation
 {
     /// <summary>The round can begin.</summary>
     /// <param name="Participants">The invited hospitals, sorted.</param>
@@ -93,7 +93,7 @@ public abstract record Invitation
 }
 
 /// <summary>The order in which one round prefers hospitals. It depends only on the job's seed and the round.</summary>
-public readonly record struct HospitalSampler(long Seed, int Round)
+internal readonly record struct HospitalSampler(long Seed, int Round)
 {
     /// <summary>For a round in which the order does not matter.</summary>
     public static HospitalSampler None => default;

@@ -10,7 +10,7 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>Decides whether a failed attempt at a round ends the job, and with which fault.</summary>
-public static class JobFailurePolicy
+internal static class JobFailurePolicy
 {
     /// <summary>The fix for a fault whose cause lies outside the job.</summary>
     public const string Again = "What was committed stays. When the cause is gone, submit the same job file again: the "

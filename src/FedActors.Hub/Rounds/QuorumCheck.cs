@@ -10,7 +10,7 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hub.Rounds;
 
 /// <summary>Decides whether the hospitals that are left can make a sum, and says why they cannot.</summary>
-public static class QuorumCheck
+internal static class QuorumCheck
 {
     private const int MaxReasonsShown = 5;
 

@@ -6,7 +6,7 @@ namespace FedActors.Hub.Rounds;
 
 /// <summary>An event in the journal of a guarded attempt. A hospital accepts only one version of each set. So a
 /// restarted hub must announce the same ones.</summary>
-public abstract record RoundEvent(DateTimeOffset At)
+internal abstract record RoundEvent(DateTimeOffset At)
 {
     /// <summary>S: exactly these hospitals mask together.</summary>
     /// <param name="Deals">Sorted by hospital.</param>

@@ -14,4 +14,4 @@ public sealed record RoundStatus(
     ImmutableArray<HospitalId> Ready, ImmutableArray<Dropout> Dropped) : IWireMessage;
 
 /// <summary>Anyone → coordinator. Asks for the state of the open round.</summary>
-public sealed record RoundStatusRequested : IWireMessage;
+internal sealed record RoundStatusRequested : IWireMessage;

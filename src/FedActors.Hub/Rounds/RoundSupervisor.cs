@@ -11,7 +11,7 @@ namespace FedActors.Hub.Rounds;
 /// decisions. It is persistent only if the attempt has dropout recovery (<see cref="RoundOffer.IsGuarded"/>). Parent:
 /// Coordinator. Children: the attempt's aggregator. Persistence id: <see cref="SupervisorMachine.NameJournal"/>.
 /// </summary>
-public sealed class RoundSupervisor : JournalingActor
+internal sealed class RoundSupervisor : JournalingActor
 {
     private readonly SupervisorMachine _machine;
     private readonly PhaseMeter _meter;

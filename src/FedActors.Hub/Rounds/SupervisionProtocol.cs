@@ -17,7 +17,7 @@ namespace FedActors.Hub.Rounds;
 ///      │ ◀─ RoundEnded, RoundFailed, Agreed │   the supervisor's last message; it stops then
 /// </code>
 /// </summary>
-public static class SupervisionProtocol
+internal static class SupervisionProtocol
 {
     public interface ISupervisionMessage : IWireMessage
     {

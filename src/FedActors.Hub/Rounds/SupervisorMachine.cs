@@ -29,7 +29,7 @@ namespace FedActors.Hub.Rounds;
 /// <see cref="SupervisionProtocol"/> and <see cref="RoundProtocol"/>.
 /// </summary>
 /// <param name="hub">Its roster must not change during the attempt.</param>
-public sealed class SupervisorMachine(HubContext hub) : StateMachine
+internal sealed class SupervisorMachine(HubContext hub) : StateMachine
 {
     private readonly MajorityVote<Digest, Deal> _deals = new();
     private readonly MajorityVote<UploadShape, Upload> _uploads = new();

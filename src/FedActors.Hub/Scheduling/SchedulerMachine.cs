@@ -15,7 +15,7 @@ namespace FedActors.Hub.Scheduling;
 /// people, <see cref="JobQueue"/> decides when jobs begin, and the relays talk to the hospitals. Messages:
 /// <see cref="SchedulerProtocol"/>.
 /// </summary>
-public sealed class SchedulerMachine(HubContext hub) : StateMachine
+internal sealed class SchedulerMachine(HubContext hub) : StateMachine
 {
     /// <summary>Starts a coordinator on the job's journal.</summary>
     public sealed record StartCoordinator(Peer.Child Child, string Job) : Effect.StartChild(Child);

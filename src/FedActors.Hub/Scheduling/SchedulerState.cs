@@ -66,7 +66,7 @@ public sealed record ScheduledJob(
 }
 
 /// <summary>The jobs of a hub, in the order in which their files were first submitted.</summary>
-public sealed record SchedulerState
+internal sealed record SchedulerState
 {
     public static SchedulerState Empty { get; } = new();
 

@@ -6,7 +6,7 @@ namespace FedActors.Hub.Scheduling;
 
 /// <summary>Limits what one person can store at a hub without any approval. A stolen key must not fill the disk.
 /// </summary>
-public sealed class UserQuota(SchedulerState state, string person, DateTimeOffset now)
+internal sealed class UserQuota(SchedulerState state, string person, DateTimeOffset now)
 {
     /// <summary>The limits on studies and characters count the requests of this many days.</summary>
     public const int Days = 30;

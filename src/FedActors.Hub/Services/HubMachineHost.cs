@@ -7,14 +7,14 @@ namespace FedActors.Hub.Services;
 
 /// <summary>Starts the aggregator of an attempt.</summary>
 /// <param name="MayBeRemote">Whether it runs on the hub's aggregator node, if there is one.</param>
-public sealed record StartAggregator(Peer.Child Child, bool MayBeRemote) : Effect.StartChild(Child);
+internal sealed record StartAggregator(Peer.Child Child, bool MayBeRemote) : Effect.StartChild(Child);
 
 /// <summary>From now on, and until the job closes, its hospitals may upload files of this length.</summary>
-public sealed record AllowFiles(string Job, long MaxBytes) : Effect;
+internal sealed record AllowFiles(string Job, long MaxBytes) : Effect;
 
 /// <summary>Connects a machine of the hub to Akka. Such a machine also reaches the blob store and the hospitals.
 /// </summary>
-public sealed class HubMachineHost(IActorContext context, HubServices hub) : MachineHost(context)
+internal sealed class HubMachineHost(IActorContext context, HubServices hub) : MachineHost(context)
 {
     private readonly IActorRef _self = context.Self;
 

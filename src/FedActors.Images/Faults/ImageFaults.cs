@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Images.Faults;
 
 /// <summary>The faults that Images finds.</summary>
-public static class ImageFaults
+internal static class ImageFaults
 {
     /// <summary>The folder or zip contains no image that the program can read. The lines above the error say why each
     /// file was skipped.</summary>

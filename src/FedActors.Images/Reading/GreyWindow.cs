@@ -9,7 +9,7 @@ namespace FedActors.Images.Reading;
 /// <param name="Centre">In the image's unit, for example Hounsfield units.</param>
 /// <param name="Width">More than 0.</param>
 /// <param name="Shape">DICOM's VOI LUT function: LINEAR, LINEAR_EXACT or SIGMOID.</param>
-public sealed record GreyWindow(float Centre, float Width, string Shape = "LINEAR")
+internal sealed record GreyWindow(float Centre, float Width, string Shape = "LINEAR")
 {
     /// <summary>Replaces each value by a number from 0, below the window, to 1, above it.</summary>
     public void Apply(Span<float> values)

@@ -4,7 +4,7 @@ namespace FedActors.Images.Reading;
 /// <param name="Size">For example "128 x 128 pixels".</param>
 /// <param name="Bits">Bits of one grey or colour value.</param>
 /// <param name="HasBurntInText">The file says that text is part of its pixels.</param>
-public sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool HasBurntInText)
+internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool HasBurntInText)
 {
     private const int MostNamed = 5;
 

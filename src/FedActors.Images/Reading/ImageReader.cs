@@ -6,7 +6,7 @@ using Sdcb.SimdCodecs.Abstractions;
 namespace FedActors.Images.Reading;
 
 /// <summary>Reads the pictures of a file in any of the accepted formats.</summary>
-public static class ImageReader
+internal static class ImageReader
 {
     public const long MostPixels = 1L << 28;
     public const string TooLarge = "an image with more than 256 megapixels";

@@ -11,7 +11,7 @@ namespace FedActors.Images.Reading;
 /// <summary>One picture, as numbers from 0 (black) to 1 (white).</summary>
 /// <param name="Channels">1: grey. 3: red, green, blue.</param>
 /// <param name="Values">Row by row, the channels of a pixel together. Length Width × Height × Channels.</param>
-public sealed record Picture(int Width, int Height, int Channels, float[] Values)
+internal sealed record Picture(int Width, int Height, int Channels, float[] Values)
 {
     private const float Red = .299f, Green = .587f, Blue = .114f;
 

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Learning.Adaptation;
 
 /// <summary>The faults of <c>fedactors adapt</c>.</summary>
-public static class AdaptationFaults
+internal static class AdaptationFaults
 {
     /// <summary>The hospital's table has too few patients with an outcome, or they all have the same outcome. No
     /// cross-validation could then tell whether an adapted model is better.</summary>

@@ -7,10 +7,10 @@ namespace FedActors.Learning.Adaptation;
 /// <summary>One part of a cross-validation.</summary>
 /// <param name="Train">Numbers of rows, ascending.</param>
 /// <param name="Test">The other rows, ascending.</param>
-public sealed record Fold(int[] Train, int[] Test);
+internal sealed record Fold(int[] Train, int[] Test);
 
 /// <summary>Divides patients for a stratified cross-validation. The same rows always give the same folds.</summary>
-public static class Folds
+internal static class Folds
 {
     /// <summary>The number of folds.</summary>
     public const int Count = 5;

@@ -4,15 +4,15 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Learning.Algorithms;
 
 /// <summary>How a hospital steps along the gradients of a network.</summary>
-public enum Optimizer { Adam = 1, Sgd = 2 }
+internal enum Optimizer { Adam = 1, Sgd = 2 }
 
 /// <summary>How the learning rate of a network changes.</summary>
-public enum RateSchedule { Cosine = 1, Constant = 2 }
+internal enum RateSchedule { Cosine = 1, Constant = 2 }
 
 /// <summary>Federated averaging: McMahan et al., AISTATS 2017, algorithm 1.</summary>
 [Setting("Local gradient steps, averaged by patients. With noise for patients, each step is one of DP-SGD.")]
 [Caption("federated averaging")]
-public record FedAvg : LocalSgd
+internal record FedAvg : LocalSgd
 {
     private const int DefaultBatchSize = 32;
     private const int DefaultNetworkRounds = 20;
@@ -80,7 +80,7 @@ public record FedAvg : LocalSgd
 /// <summary>FedProx: Li et al., MLSys 2020, algorithm 2.</summary>
 [Setting("As fedavg, but each step is held near the round's model.")]
 [Caption("federated averaging with a proximal term")]
-public sealed record FedProx : FedAvg
+internal sealed record FedProx : FedAvg
 {
     [Setting("Weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.", Maximum = 1e6)]
     [Caption("Weight of the proximal term")]

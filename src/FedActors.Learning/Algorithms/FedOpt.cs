@@ -4,7 +4,7 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Learning.Algorithms;
 
 /// <summary>FedAvg with a server optimiser, which the mean update drives: Reddi et al., ICLR 2021.</summary>
-public abstract record FedOpt : FedAvg
+internal abstract record FedOpt : FedAvg
 {
     private readonly double _defaultRate;
 
@@ -25,7 +25,7 @@ public abstract record FedOpt : FedAvg
 /// <summary>FedAvgM: Hsu, Qi, Brown, arXiv:1909.06335.</summary>
 [Setting("As fedavg, with momentum for the mean update.")]
 [Caption("federated averaging with momentum")]
-public sealed record FedAvgM() : FedOpt(defaultRate: 1)
+internal sealed record FedAvgM() : FedOpt(defaultRate: 1)
 {
     [Setting("Weight of earlier steps in the next one, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
     [Caption("Momentum")]
@@ -35,7 +35,7 @@ public sealed record FedAvgM() : FedOpt(defaultRate: 1)
 }
 
 /// <summary>The server's rate alone sets the length of an adaptive step, so its default is small.</summary>
-public abstract record AdaptiveFedOpt() : FedOpt(defaultRate: 0.1)
+internal abstract record AdaptiveFedOpt() : FedOpt(defaultRate: 0.1)
 {
     [Setting("Degree of adaptivity, above 0. A smaller one reacts more to the size of each coordinate.",
         Minimum = 1e-12, Maximum = 1e6)]
@@ -46,7 +46,7 @@ public abstract record AdaptiveFedOpt() : FedOpt(defaultRate: 0.1)
 /// <summary>FedAdagrad, without momentum as in section 5 of its paper.</summary>
 [Setting("As fedavg, but each coordinate's step is scaled by the sum of its squared updates.")]
 [Caption("federated averaging with Adagrad")]
-public sealed record FedAdagrad : AdaptiveFedOpt
+internal sealed record FedAdagrad : AdaptiveFedOpt
 {
     public override IAggregationStrategy CreateStrategy() =>
         new FederatedAdaptive(SecondMoment.Adagrad, ServerRate, beta1: 0, beta2: 0, Tau);
@@ -55,7 +55,7 @@ public sealed record FedAdagrad : AdaptiveFedOpt
 /// <summary>FedAdam.</summary>
 [Setting("As fedavg, but each coordinate's step is scaled by a moving average of its squared updates.")]
 [Caption("federated averaging with Adam")]
-public record FedAdam : AdaptiveFedOpt
+internal record FedAdam : AdaptiveFedOpt
 {
     [Setting("Weight of earlier rounds in the mean update, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
     [Caption("Decay of the mean update")]
@@ -72,7 +72,7 @@ public record FedAdam : AdaptiveFedOpt
 /// <summary>FedYogi.</summary>
 [Setting("As fedadam, but that average changes more slowly.")]
 [Caption("federated averaging with Yogi")]
-public sealed record FedYogi : FedAdam
+internal sealed record FedYogi : FedAdam
 {
     public override IAggregationStrategy CreateStrategy() =>
         new FederatedAdaptive(SecondMoment.Yogi, ServerRate, Beta1, Beta2, Tau);

@@ -15,7 +15,7 @@ namespace FedActors.Learning.Evaluation;
 /// <summary>One exact sum gives the metrics that the job declares, for the final model. The script
 /// computes them for its held-out patients.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-public sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
+internal sealed class CustomMetricsStage(TrainingJob asSigned, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
 {
     public AnalysisLimits Limits { get; } = new(MaxRounds: 1)
     {

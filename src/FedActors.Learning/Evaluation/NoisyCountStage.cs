@@ -13,7 +13,7 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>Counts the patients who train, with noise. dp-auto takes the length of its steps from the count.
 /// <see cref="HeldOutCountStage"/> must come first.</summary>
-public sealed class NoisyCountStage(TrainingJob job) : IAnalysis
+internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
 {
     internal const string Sum = "counts of patients, with noise";
 

@@ -15,7 +15,7 @@ namespace FedActors.Learning.Evaluation;
 /// <summary>The last sums of a training with differential privacy test the final model. They read only the held-out
 /// patients, so they have the whole budget. If these patients are too few even so, there are no such sums.
 /// <see cref="HeldOutCountStage"/> must come first.</summary>
-public sealed class NoisyEvaluationStage(TrainingJob job)
+internal sealed class NoisyEvaluationStage(TrainingJob job)
 {
     private const string NotEvaluated = "The final model is not tested by the hospitals.";
     private const double MostOfThem = 0.9;

@@ -13,7 +13,7 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>One exact sum gives the table of the patients who trained a model.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-public sealed class PatientTableStage(TrainingJob job, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
+internal sealed class PatientTableStage(TrainingJob job, Func<AnalysisState, TrainingJob> jobIn) : IAnalysis
 {
     private readonly ConditionalWeakTable<TrainingJob, PatientTableQuestion> _questions = [];
 

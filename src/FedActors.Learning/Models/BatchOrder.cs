@@ -7,7 +7,7 @@ namespace FedActors.Learning.Models;
 /// An endless sequence of batches of one hospital. Each pass over the patients uses a new permutation. The last batch
 /// of a pass has the remaining patients. If one batch holds all patients, it is the table in its own order.
 /// </summary>
-public ref struct BatchOrder
+internal ref struct BatchOrder
 {
     private readonly PatientTable _patients;
     private readonly Span<int> _order;

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Learning.Models;
 
 /// <summary>The advice for training that diverged.</summary>
-public static class DivergenceAdvice
+internal static class DivergenceAdvice
 {
     /// <summary>The learning rate is the last check. If the data are wrong, a lower rate only hides the warning,
     /// and the model stays bad.</summary>

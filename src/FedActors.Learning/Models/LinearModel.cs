@@ -12,7 +12,7 @@ namespace FedActors.Learning.Models;
 
 /// <summary>A model with one linear score for each output. A Cox model only predicts: it has no gradient steps.
 /// </summary>
-public sealed class LinearModel : ModelBase
+internal sealed class LinearModel : ModelBase
 {
     /// <param name="features">At least 1.</param>
     /// <param name="classes">For <see cref="OutcomeKind.Class"/>: 2 to 1,000.</param>

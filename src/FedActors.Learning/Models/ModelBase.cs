@@ -7,7 +7,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Models;
 
 /// <summary>The base of all models. It checks the arguments, so that a model only has to compute one row.</summary>
-public abstract class ModelBase : IModel
+internal abstract class ModelBase : IModel
 {
     private const int MaxClasses = 1_000;
     private const int MaxOnStack = 1_000;

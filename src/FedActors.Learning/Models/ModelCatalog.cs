@@ -1,7 +1,7 @@
 namespace FedActors.Learning.Models;
 
 /// <summary>Creates the model that a job describes. Jobs send no code.</summary>
-public static class ModelCatalog
+internal static class ModelCatalog
 {
     /// <summary>The model of <paramref name="plan"/>.</summary>
     public static IModel Create(ModelPlan plan) => plan.Kind switch

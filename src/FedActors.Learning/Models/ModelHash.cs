@@ -9,7 +9,7 @@ namespace FedActors.Learning.Models;
 /// Identifies a model by its weights and their meaning: the kind and the layers, each input with its declaration and
 /// its preparation, the target, and a baseline hazard. The same weights with another scale are another model.
 /// </summary>
-public static class ModelHash
+internal static class ModelHash
 {
     // Models never change, and a hospital asks in every round of training.
     private static readonly ConditionalWeakTable<ModelPlan, StrongBox<Digest>> Meanings = [];

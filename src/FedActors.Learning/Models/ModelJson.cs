@@ -12,7 +12,7 @@ using FedActors.Tables.Designs;
 namespace FedActors.Learning.Models;
 
 /// <summary>Writes and reads what a model's weights mean, for <c>model.json</c> and for a job's result.</summary>
-public static class ModelJson
+internal static class ModelJson
 {
     /// <summary>What the model's weights mean. <see cref="ModelHash"/> covers all of it.</summary>
     public static JsonObject Describe(ModelPlan model)

@@ -30,7 +30,7 @@ public enum ModelKind
 /// <param name="HasHessian">Whether the model is a regression, which has an exact fit.</param>
 /// <param name="IsAdditive">Whether the loss is a sum over patients. Only then can a trainer limit the contribution of
 /// one patient.</param>
-public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasHessian, bool IsAdditive)
+internal sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasHessian, bool IsAdditive)
 {
     public static ModelTraits Of(ModelKind kind) => kind switch
     {

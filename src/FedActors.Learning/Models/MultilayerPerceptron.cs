@@ -14,7 +14,7 @@ using FedActors.Tables.Inputs;
 namespace FedActors.Learning.Models;
 
 /// <summary>A network of dense layers.</summary>
-public sealed class MultilayerPerceptron : ModelBase
+internal sealed class MultilayerPerceptron : ModelBase
 {
     // Beyond this score, tanh rounds to 1.
     private const double Saturation = 20;

@@ -7,7 +7,7 @@ using FedActors.Tables.PrivateQueries;
 namespace FedActors.Learning.Models;
 
 /// <summary>A built-in model with fixed weights, for the rows of a private query.</summary>
-public sealed class RowModel : IRowPredictor
+internal sealed class RowModel : IRowPredictor
 {
     private readonly IModel _model;
     private readonly ImmutableArray<double> _weights;
@@ -37,7 +37,7 @@ public sealed class RowModel : IRowPredictor
 
 /// <summary>The gradient of a patient's loss.</summary>
 /// <param name="AveragesRows">Whether her loss is the mean of her rows' losses, and not their sum.</param>
-public sealed record GradientQuery(RowModel Model, bool AveragesRows) : IPatientQuery
+internal sealed record GradientQuery(RowModel Model, bool AveragesRows) : IPatientQuery
 {
     public int ScratchLength => Model.ScratchLength;
 

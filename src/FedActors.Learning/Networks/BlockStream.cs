@@ -13,7 +13,7 @@ namespace FedActors.Learning.Networks;
 /// <summary>The random numbers of one row in one sum.</summary>
 /// <param name="Place">Its remainder by the size of a block is the row's place.</param>
 /// <param name="Seed">For the network's random operations.</param>
-public readonly record struct RowRandomness(ulong Place, UInt128 Seed)
+internal readonly record struct RowRandomness(ulong Place, UInt128 Seed)
 {
     /// <summary>From the operating system's generator. A public draw would belong to the row's number, which depends
     /// on other patients.</summary>

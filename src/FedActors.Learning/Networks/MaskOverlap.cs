@@ -5,7 +5,7 @@ namespace FedActors.Learning.Networks;
 /// <summary>The pixels of some predicted and true masks. A patient's Dice adds those of all her rows.</summary>
 /// <param name="Common">Those in both masks; NaN if a prediction or a mask is lacking.</param>
 /// <param name="Sizes">Those of the predicted mask, plus those of the true one.</param>
-public readonly record struct MaskOverlap(double Common, double Sizes)
+internal readonly record struct MaskOverlap(double Common, double Sizes)
 {
     /// <summary>0 to 1. Two empty masks give 1.</summary>
     public double Dice => Sizes == 0 ? 1 : 2 * Common / Sizes;

@@ -11,7 +11,7 @@
 namespace FedActors.Learning.Optimizers;
 
 /// <summary>How the second moment is calculated from the squared updates.</summary>
-public enum SecondMoment
+internal enum SecondMoment
 {
     /// <summary>The sum of all squared updates.</summary>
     Adagrad,
@@ -32,7 +32,7 @@ public enum SecondMoment
 /// <param name="beta1">In [0, 1).</param>
 /// <param name="beta2">In [0, 1).</param>
 /// <param name="tau">Degree of adaptivity, above 0.</param>
-public sealed class FederatedAdaptive(SecondMoment moment, double rate, double beta1, double beta2, double tau)
+internal sealed class FederatedAdaptive(SecondMoment moment, double rate, double beta1, double beta2, double tau)
     : IAggregationStrategy
 {
     /// <inheritdoc />

@@ -8,7 +8,7 @@ using System.Numerics.Tensors;
 namespace FedActors.Learning.Optimizers;
 
 /// <summary>Federated averaging.</summary>
-public sealed class MeanUpdate : IAggregationStrategy
+internal sealed class MeanUpdate : IAggregationStrategy
 {
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)

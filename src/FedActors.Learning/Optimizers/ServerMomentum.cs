@@ -11,7 +11,7 @@ namespace FedActors.Learning.Optimizers;
 /// <summary>Federated averaging with server momentum. Each hospital applies it to the mean update.</summary>
 /// <param name="rate">The server learning rate, above 0.</param>
 /// <param name="momentum">In [0, 1).</param>
-public sealed class ServerMomentum(double rate, double momentum) : IAggregationStrategy
+internal sealed class ServerMomentum(double rate, double momentum) : IAggregationStrategy
 {
     /// <inheritdoc />
     public double[] FirstState(int parameters) => new double[parameters];

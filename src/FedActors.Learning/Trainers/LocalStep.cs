@@ -21,7 +21,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Learning.Trainers;
 
 /// <summary>The step that every model takes.</summary>
-public static class LocalStep
+internal static class LocalStep
 {
     /// <summary>Changes the parameters by one step.</summary>
     /// <param name="totalPatients">Training patients of all hospitals.</param>

@@ -17,7 +17,7 @@ namespace FedActors.Learning.Trainers;
 
 /// <summary>The local SGD of FedAvg and FedProx at one hospital, without differential privacy. It is a pure function:
 /// the same plan, model, patients and seed give the same bits.</summary>
-public static class LocalTraining
+internal static class LocalTraining
 {
     /// <summary>Trains on one hospital's patients.</summary>
     /// <param name="totalPatients">Training patients over all hospitals, <see cref="TrainingJob.Patients"/>.</param>

@@ -84,7 +84,7 @@ public sealed record ModelPatients(PatientRecords Train, PatientRecords Test, IT
 }
 
 /// <summary>Lets the questions about a model reach its trainer.</summary>
-public static class PatientsWithModel
+internal static class PatientsWithModel
 {
     extension(JobPatients patients)
     {
@@ -94,7 +94,7 @@ public static class PatientsWithModel
 }
 
 /// <summary>Patients that a model can be trained on.</summary>
-public interface ITrainingData : IJobData
+internal interface ITrainingData : IJobData
 {
     ITrainer Trainer { get; }
 }

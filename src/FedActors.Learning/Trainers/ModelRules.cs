@@ -14,7 +14,7 @@ namespace FedActors.Learning.Trainers;
 
 /// <summary>The rules for a model and its metrics, whether a job trains the model or only tests it. The answers depend
 /// on the job alone.</summary>
-public static class ModelRules
+internal static class ModelRules
 {
     /// <summary>Largest count of numbers in one update. Hub and hospitals each hold several updates in
     /// memory.</summary>

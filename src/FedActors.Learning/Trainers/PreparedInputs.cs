@@ -11,7 +11,7 @@ namespace FedActors.Learning.Trainers;
 /// <param name="HasSmallTest">Whether the held-out patients are a small group.</param>
 /// <param name="HasSmallValidation">Whether the validation patients are a small group.</param>
 [StatePart("prepared-inputs")]
-public sealed record PreparedInputs(long Patients, long Rows, bool HasSmallTest, bool HasSmallValidation)
+internal sealed record PreparedInputs(long Patients, long Rows, bool HasSmallTest, bool HasSmallValidation)
 {
     /// <summary>Null for a script.</summary>
     public ModelDesign? Design { get; init; }

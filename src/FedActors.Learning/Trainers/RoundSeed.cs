@@ -6,7 +6,7 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Learning.Trainers;
 
 /// <summary>The seed for a hospital's random choices in one round, for example the order of batches.</summary>
-public static class RoundSeed
+internal static class RoundSeed
 {
     /// <summary>
     /// Calculates the SHA-256 of the job's seed (8 bytes), the round (4 bytes) and the hospital's name in UTF-8. The

@@ -4,7 +4,7 @@ namespace FedActors.Learning.Trainers;
 /// The training buffers of one worker. They grow when needed and are reused for all hospitals. Two threads must not
 /// share them at the same time.
 /// </summary>
-public sealed class TrainingScratch
+internal sealed class TrainingScratch
 {
     private double[] _parameters = [];
     private int[] _rows = [];

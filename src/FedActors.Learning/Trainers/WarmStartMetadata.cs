@@ -11,7 +11,7 @@ namespace FedActors.Learning.Trainers;
 /// </summary>
 /// <param name="Model">The description of a model, or a score. Empty if the job needs none.</param>
 /// <param name="Patients">Those who trained that model; null if nothing says who they are.</param>
-public sealed record WarmStartMetadata(string Model, SelectedPatients? Patients)
+internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patients)
 {
     /// <summary>What a job has inherited. A job that starts from none has no model and no patients.</summary>
     /// <exception cref="FaultException">FA-8116: the text is damaged.</exception>

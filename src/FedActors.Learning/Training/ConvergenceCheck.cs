@@ -19,7 +19,7 @@ using FedActors.Tables.Faults;
 namespace FedActors.Learning.Training;
 
 /// <summary>Checks whether the training of a job goes well, and says what to do if not.</summary>
-public static class ConvergenceCheck
+internal static class ConvergenceCheck
 {
     private const int MinRounds = 3;
     private const int LastRounds = 5;

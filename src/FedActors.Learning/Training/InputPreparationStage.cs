@@ -15,7 +15,7 @@ namespace FedActors.Learning.Training;
 /// The first sums of a training without differential privacy. As in a regression, they count the patients, keep small
 /// groups out of the formula, and check the data. Later parts get the completed job from <see cref="JobIn"/>.
 /// </summary>
-public sealed class InputPreparationStage(TrainingJob job)
+internal sealed class InputPreparationStage(TrainingJob job)
 {
     private readonly ConditionalWeakTable<PreparedInputs, TrainingJob> _completed = [];
 

@@ -13,7 +13,7 @@ namespace FedActors.Learning.Training;
 /// <param name="Worse">How many later evaluations found no better model.</param>
 /// <param name="IsKept">Whether <see cref="AnalysisState.Kept"/> holds the model's weights during the training.</param>
 [StatePart("model-selection")]
-public sealed record ModelSelection(int Round, double Value, int Worse, bool IsKept)
+internal sealed record ModelSelection(int Round, double Value, int Worse, bool IsKept)
 {
     public static ModelSelection None { get; } = new(0, double.NaN, 0, IsKept: false);
 

@@ -15,7 +15,7 @@ namespace FedActors.Learning.Training;
 /// </summary>
 /// <param name="strategy">The server optimiser. It turns the mean update into the next weights.</param>
 /// <param name="layout">The tensors of the model.</param>
-public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout layout)
+internal sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout layout)
 {
     private const int BlockSize = 1 << 13;
 

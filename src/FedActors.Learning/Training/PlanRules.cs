@@ -13,7 +13,7 @@ namespace FedActors.Learning.Training;
 /// hand-written job could otherwise fail for one chosen patient. The failure would reveal this patient, and no noise
 /// would hide it.
 /// </summary>
-public static class PlanRules
+internal static class PlanRules
 {
     /// <summary>The settings that do not fit together. The answer depends on the job alone.</summary>
     public static IEnumerable<Fault> FindFaults(TrainingJob job)

@@ -19,7 +19,7 @@ namespace FedActors.Learning.Training;
 /// into weights. An exact fit takes all its steps. After gradient steps, only its last step runs, and tells how far the
 /// best fit is. See Fits/ExactFit.md.
 /// </summary>
-public sealed class TrainedRegression : IAnalysis
+internal sealed class TrainedRegression : IAnalysis
 {
     // The sum at the estimates, and the same again if it finds patients with several rows.
     private const int SumsOfCheck = 2;

@@ -12,7 +12,7 @@ using FedActors.Tables.Faults;
 namespace FedActors.Learning.Training;
 
 /// <summary>Adds to a result what the records of a training's rounds show.</summary>
-public static class TrainingDiagnostics
+internal static class TrainingDiagnostics
 {
     /// <summary>Adds the training curve, the participation of each hospital, and warnings.</summary>
     /// <param name="job">With its inputs decided.</param>

@@ -6,7 +6,7 @@ using FedActors.Tables.Faults;
 namespace FedActors.Learning.Training;
 
 /// <summary>Chooses the code of a training's updates. All hospitals get the same result.</summary>
-public static class TrainingEncoding
+internal static class TrainingEncoding
 {
     // Rounding then changes a hospital's update by at most 2^-23: one step of a weight near 1 in binary32.
     private const double MinStepsPerUnit = 1 << 22;

@@ -19,7 +19,7 @@ namespace FedActors.Learning.Training;
 /// </summary>
 /// <param name="resolveJob">Returns the job with the features that earlier steps have chosen. It returns the same
 /// object for the same choices.</param>
-public sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, TrainingJob> resolveJob) : IAnalysis
+internal sealed class TrainingRounds(TrainingJob job, Func<AnalysisState, TrainingJob> resolveJob) : IAnalysis
 {
     public AnalysisLimits Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
 

@@ -9,7 +9,7 @@ namespace FedActors.Learning.Training;
 
 /// <summary>One round of federated learning: each hospital trains the global model on its own patients, and contributes
 /// its model update to a secure sum. <see cref="LocalUpdate"/> computes that update.</summary>
-public sealed record TrainingStep : Step
+internal sealed record TrainingStep : Step
 {
     /// <param name="job">The job, with its features fixed.</param>
     /// <param name="round">The round of training, from 1.</param>

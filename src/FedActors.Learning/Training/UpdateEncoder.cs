@@ -19,7 +19,7 @@ namespace FedActors.Learning.Training;
 /// <param name="layout">The tensors of the update.</param>
 /// <param name="encoding">The round's code.</param>
 /// <param name="model">The round's model.</param>
-public sealed class UpdateEncoder(ModelLayout layout, UpdateEncoding encoding, GlobalModel model)
+internal sealed class UpdateEncoder(ModelLayout layout, UpdateEncoding encoding, GlobalModel model)
 {
     private const int Block = 1 << 13;
 

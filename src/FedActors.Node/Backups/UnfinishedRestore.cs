@@ -7,7 +7,7 @@ namespace FedActors.Node.Backups;
 /// <summary>A file that marks a data folder while a restore changes it. Half a restore must never run, because it may
 /// have the old approvals without the mark that ends them.</summary>
 /// <param name="data">The node's data folder.</param>
-public sealed class UnfinishedRestore(string data)
+internal sealed class UnfinishedRestore(string data)
 {
     private readonly string _file = Path.Combine(data, "restoring");
 

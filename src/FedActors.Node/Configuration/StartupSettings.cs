@@ -5,7 +5,7 @@ namespace FedActors.Node.Configuration;
 
 /// <summary>Remembers the node file that a node has started with. So <c>doctor</c> can tell which changes the running
 /// node does not use yet.</summary>
-public static class StartupSettings
+internal static class StartupSettings
 {
     private const string FileName = "node.started.conf";
 

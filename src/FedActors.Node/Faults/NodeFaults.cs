@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Node.Faults;
 
 /// <summary>Faults of a node's file, start, ports, health and backups.</summary>
-public static class NodeFaults
+internal static class NodeFaults
 {
     /// <summary><c>fedactors config validate</c> read a file that has no <c>node</c>, <c>job</c> or <c>policy</c>
     /// section.</summary>

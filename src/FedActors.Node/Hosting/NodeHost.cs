@@ -19,7 +19,7 @@ namespace FedActors.Node.Hosting;
 /// The host of <c>fedactors-node</c>. It handles signals, writes the log, and waits for the node's admission. The node
 /// itself comes from <see cref="NodeHosting"/>, as in any other host. The node file is its only configuration.
 /// </summary>
-public sealed class NodeHost : IAsyncDisposable
+internal sealed class NodeHost : IAsyncDisposable
 {
     // This limit does not apply to Akka's hand-over.
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);

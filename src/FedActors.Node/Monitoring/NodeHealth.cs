@@ -5,7 +5,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace FedActors.Node.Monitoring;
 
 /// <summary>Runs the node's health checks. They run only on request, so an idle node stays idle.</summary>
-public sealed class NodeHealth(HealthCheckService checks)
+internal sealed class NodeHealth(HealthCheckService checks)
 {
     /// <summary>Marks the node's own checks. Its host may have others.</summary>
     public const string Tag = "fedactors";

@@ -12,7 +12,7 @@ namespace FedActors.Node.Roles;
 /// cluster. A cluster works only with a majority of the nodes. A hospital or an aggregator also stops when the last
 /// node that may lead has left. Parent: the cluster's system. Children: none.
 /// </summary>
-public sealed class JoinDeadline : ReceiveActor, IWithTimers
+internal sealed class JoinDeadline : ReceiveActor, IWithTimers
 {
     private sealed record Missed : INoSerializationVerificationNeeded;
 

@@ -10,7 +10,7 @@ namespace FedActors.Protocol.SecureSum;
 //            (Pornin, BearSSL "ghash_ctmul64").
 
 /// <summary>Arithmetic of GF(2^128). Addition and subtraction are XOR.</summary>
-public static class BinaryField128
+internal static class BinaryField128
 {
     /// <summary>Bytes of an element.</summary>
     public const int Size = 16;

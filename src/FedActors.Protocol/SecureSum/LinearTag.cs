@@ -20,7 +20,7 @@ namespace FedActors.Protocol.SecureSum;
 
 /// <summary>An additively homomorphic MAC, with which a hospital verifies that the hub has not changed a sum. It also
 /// clamps the words of a vector, so that a sum cannot overflow.</summary>
-public static class LinearTag
+internal static class LinearTag
 {
     private const int WordsAtOnce = 1024;
 

@@ -8,7 +8,7 @@ namespace FedActors.Protocol.SecureSum;
 /// <summary>The masks of secure aggregation that are added to one vector, or subtracted from it. Each mask is the
 /// pseudorandom stream that a key expands to. This object collects and owns the keys, and applies all masks in one
 /// pass.</summary>
-public sealed class Masks : IDisposable
+internal sealed class Masks : IDisposable
 {
     private readonly List<SecretKey> _keys = [];
     private readonly List<bool> _isSubtracted = [];

@@ -65,7 +65,7 @@ public static class ShamirSecretSharing
 /// <summary>
 /// Combines the shares of one set of holders. The Lagrange coefficients are computed once for any number of secrets.
 /// </summary>
-public sealed class ShareCombiner
+internal sealed class ShareCombiner
 {
     private readonly UInt128[] _coefficients;
 

@@ -10,7 +10,7 @@ namespace FedActors.Protocol.SecureSum;
 //  Errors:   with more wrong shares there is no answer, or a wrong one, which the commitment reveals.
 
 /// <summary>Recovers a secret even if some shares are wrong.</summary>
-public static class ShareDecoder
+internal static class ShareDecoder
 {
     /// <summary>The most wrong shares that the decoder can correct.</summary>
     public static int Radius(int shares, int threshold) => Math.Max(0, (shares - threshold) / 2);

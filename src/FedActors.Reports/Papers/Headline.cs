@@ -10,7 +10,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Reports.Papers;
 
 /// <summary>States the main figure of a result in one sentence. It claims no cause and no significance.</summary>
-public static class Headline
+internal static class Headline
 {
     // More groups do not fit into a sentence.
     private const int MaxGroups = 4;

@@ -4,7 +4,7 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Reports.Papers;
 
 /// <summary>The paragraphs of a paper's methods.</summary>
-public static class MethodsText
+internal static class MethodsText
 {
     /// <summary>How the figures were computed.</summary>
     public static string DescribeAnalysis(JobResult result) => string.Join(' ', result.Methods);

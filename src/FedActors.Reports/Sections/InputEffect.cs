@@ -9,7 +9,7 @@ namespace FedActors.Reports.Sections;
 /// <param name="Per">What one unit of the term means.</param>
 /// <param name="Step">A typical change of the input, in units of the term: its standard deviation, or 1.</param>
 /// <param name="StepText">That change in words; empty if it is one unit.</param>
-public sealed record InputEffect(JobResult.Term Term, string Name, string Per, double Step = 1, string StepText = "")
+internal sealed record InputEffect(JobResult.Term Term, string Name, string Per, double Step = 1, string StepText = "")
 {
     /// <summary>The change that <see cref="Per"/> names. It is 1, unless the column varies far less.</summary>
     public double Unit { get; private init; } = 1;

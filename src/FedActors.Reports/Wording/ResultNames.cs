@@ -5,7 +5,7 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Reports.Wording;
 
 /// <summary>Turns the names in a result into the labels that it carries.</summary>
-public static partial class ResultNames
+internal static partial class ResultNames
 {
     extension(JobResult result)
     {

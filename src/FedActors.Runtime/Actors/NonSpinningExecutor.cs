@@ -7,7 +7,7 @@ namespace FedActors.Runtime.Actors;
 /// A dispatcher's executor with one thread, which sleeps as soon as it has no work. Akka's own dedicated threads spin
 /// first. That took a tenth of a small round's processor time.
 /// </summary>
-public sealed class NonSpinningExecutor(Config config, IDispatcherPrerequisites prerequisites)
+internal sealed class NonSpinningExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {
     public override ExecutorService Produce(string id) => new Worker(id);

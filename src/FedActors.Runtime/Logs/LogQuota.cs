@@ -6,7 +6,7 @@ namespace FedActors.Runtime.Logs;
 /// Keeps a peer from filling a log. Each kind of line has a token bucket: a burst passes, and then only one line in
 /// each interval. So a flood of one kind hides no line of another kind. Not thread-safe.
 /// </summary>
-public sealed class LogQuota
+internal sealed class LogQuota
 {
     /// <summary>The most characters of a line.</summary>
     public const int MaxLineLength = 8000;

@@ -1,7 +1,7 @@
 namespace FedActors.Runtime.Membership;
 
 /// <summary>How an offered members file relates to the file that a member has.</summary>
-public enum MembersFileRelation
+internal enum MembersFileRelation
 {
     /// <summary>It is the same file.</summary>
     Same = 1,

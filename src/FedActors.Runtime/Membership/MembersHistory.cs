@@ -6,7 +6,7 @@ namespace FedActors.Runtime.Membership;
 /// Orders members files, and merges the two branches of a fork. A fork begins when the office continues from an old
 /// copy of its folder. The type is pure.
 /// </summary>
-public static class MembersHistory
+internal static class MembersHistory
 {
     /// <summary>Decides whether a member that has <paramref name="known"/> may accept another file. It may accept only
     /// a later one. So a key whose end it has seen never returns.</summary>

@@ -9,7 +9,7 @@ namespace FedActors.Runtime.Transport;
 /// its actor system if the handshake of an outgoing connection fails. So any program at the port of a former member
 /// could stop the hub. This class gives Akka's transport a separate, empty actor system that ignores the shutdown.
 /// </summary>
-public sealed class ClusterTransport : Akka.Remote.Transport.Transport
+internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 {
     // The class is internal. Akka creates it from this name too.
     private const string AkkasTransport = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";

@@ -15,7 +15,7 @@ namespace FedActors.Runtime.Transport;
 /// So a peer with a valid certificate could stop any actor or suspend it forever. Akka deserializes a message before
 /// delivery, so a refused message reaches no actor.
 /// </remarks>
-public abstract class RefusingSerializer(ExtendedActorSystem system, int number, string reason) : Serializer(system)
+internal abstract class RefusingSerializer(ExtendedActorSystem system, int number, string reason) : Serializer(system)
 {
     public sealed override int Identifier => number;
 
@@ -30,7 +30,7 @@ public abstract class RefusingSerializer(ExtendedActorSystem system, int number,
 }
 
 /// <summary>For polymorphic JSON: a payload that names its own type can make any type.</summary>
-public sealed class RefusingJson(ExtendedActorSystem system)
+internal sealed class RefusingJson(ExtendedActorSystem system)
     : RefusingSerializer(system, 1, "only FedActors' own messages are sent or stored.")
 {
     /// <summary>Akka looks for this constructor if a settings section exists.</summary>
@@ -38,21 +38,21 @@ public sealed class RefusingJson(ExtendedActorSystem system)
 }
 
 /// <summary>For foreign Protobuf messages, which name their type as well.</summary>
-public sealed class RefusingProtobuf(ExtendedActorSystem system)
+internal sealed class RefusingProtobuf(ExtendedActorSystem system)
     : RefusingSerializer(system, 2, "only FedActors' own messages cross the network.");
 
 /// <summary>For remote deployment: a peer could start any actor in this process.</summary>
-public sealed class RefusingDeployment(ExtendedActorSystem system)
+internal sealed class RefusingDeployment(ExtendedActorSystem system)
     : RefusingSerializer(system, 3, "no actor is deployed from another node, each node starts its own.");
 
 /// <summary>
 /// For Kill, PoisonPill, Identify, router settings and exceptions, which are made by their type's name.
 /// </summary>
-public sealed class RefusingControl(ExtendedActorSystem system)
+internal sealed class RefusingControl(ExtendedActorSystem system)
     : RefusingSerializer(system, 16, "actors cannot be controlled from another node.");
 
 /// <summary>For bare texts and numbers.</summary>
-public sealed class RefusingPrimitives(ExtendedActorSystem system)
+internal sealed class RefusingPrimitives(ExtendedActorSystem system)
     : RefusingSerializer(system, 17, "only FedActors' own messages cross the network.")
 {
     /// <summary>Akka looks for this constructor if a settings section exists.</summary>
@@ -60,5 +60,5 @@ public sealed class RefusingPrimitives(ExtendedActorSystem system)
 }
 
 /// <summary>For the messages of supervision and death watch: suspend, restart, failed, terminated.</summary>
-public sealed class RefusingSystemMessages(ExtendedActorSystem system)
+internal sealed class RefusingSystemMessages(ExtendedActorSystem system)
     : RefusingSerializer(system, 22, "no actor is supervised or watched across the network.");

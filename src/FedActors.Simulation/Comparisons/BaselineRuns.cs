@@ -21,7 +21,7 @@ namespace FedActors.Simulation.Comparisons;
 /// job with differential privacy, the hospitals also run it together. Each model is tested on all test patients. For
 /// survival, the pooled fit is stratified by hospital.</summary>
 /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
-public sealed class BaselineRuns(FederatedData data, TrainableModel model, double threshold = 0.5)
+internal sealed class BaselineRuns(FederatedData data, TrainableModel model, double threshold = 0.5)
 {
     private readonly BaselineJob _job = new(model.Plan);
 

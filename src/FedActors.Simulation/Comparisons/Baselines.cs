@@ -6,7 +6,7 @@ namespace FedActors.Simulation.Comparisons;
 
 /// <summary>The metrics of the models that the federated model is compared with.</summary>
 /// <param name="Ensemble">Of the mean of the hospitals' predictions.</param>
-public sealed record Baselines(ComparedMetrics Pooled, AloneSummary Alone, ComparedMetrics Ensemble)
+internal sealed record Baselines(ComparedMetrics Pooled, AloneSummary Alone, ComparedMetrics Ensemble)
 {
     /// <summary>Empty unless there is a pooled model with the scales of the federated one.</summary>
     public ImmutableArray<double> PooledParameters { get; init; } = [];

@@ -14,7 +14,7 @@ namespace FedActors.Simulation.Comparisons;
 /// <param name="All">For all test patients.</param>
 /// <param name="AtHospital">For the held-out patients of one of <see cref="FederatedData.Hospitals"/>, which must have
 /// some.</param>
-public sealed record TestPredictions(Predictions All, Func<int, Predictions> AtHospital)
+internal sealed record TestPredictions(Predictions All, Func<int, Predictions> AtHospital)
 {
     // Nobody looks at more.
     private const int MaxPictures = 60;

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Simulation.Faults;
 
 /// <summary>The faults of rehearsals.</summary>
-public static class SimulationFaults
+internal static class SimulationFaults
 {
     /// <summary>A node of a rehearsal ended, did not become ready, or could not train. The message repeats the last
     /// problems in the node's log. The command has stopped the other nodes.</summary>

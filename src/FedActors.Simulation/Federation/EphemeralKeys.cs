@@ -11,7 +11,7 @@ namespace FedActors.Simulation.Federation;
 /// Keys for a hub and its hospitals. They exist only in this process. After a restart, a run has new keys and a new
 /// roster, and repeats its open round as the next attempt.
 /// </summary>
-public sealed class EphemeralKeys
+internal sealed class EphemeralKeys
 {
     private readonly ImmutableDictionary<HospitalId, SigningKey> _keys;
 

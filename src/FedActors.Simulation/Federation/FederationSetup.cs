@@ -9,7 +9,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Simulation.Federation;
 
 /// <summary>What an <see cref="InProcessFederation"/> has beside its job and its hospitals.</summary>
-public sealed record FederationSetup
+internal sealed record FederationSetup
 {
     /// <summary>The most hospitals that mask their vectors. The work of masks grows with the square of their number.
     /// </summary>

@@ -6,7 +6,7 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Simulation.Federation;
 
 /// <summary>The first actor system of a process spends seconds loading code, most of it for the journal.</summary>
-public static class FederationWarmUp
+internal static class FederationWarmUp
 {
     private static int _hasBegun;
 

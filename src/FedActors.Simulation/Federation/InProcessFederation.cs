@@ -29,7 +29,7 @@ namespace FedActors.Simulation.Federation;
 /// A hub and its hospitals in one process, with the actors of real nodes. A made-up researcher proposes a study, and
 /// submits the job to the <see cref="JobScheduler"/>. The hospitals' officers have approved both.
 /// </summary>
-public sealed class InProcessFederation : IAsyncDisposable
+internal sealed class InProcessFederation : IAsyncDisposable
 {
     private const string MemoryJournal = "akka.persistence.journal.inmem";
 

@@ -18,7 +18,7 @@ namespace FedActors.Simulation.Federation;
 /// <see cref="EpsilonPerJob"/> for each job, and up to <see cref="EpsilonLifetime"/> for all jobs together. The files
 /// of the ledgers stay unless a run is fresh. They are not flushed to disk, which only a simulation may do.
 /// </summary>
-public sealed class SimulatedPrivacy : IDisposable
+internal sealed class SimulatedPrivacy : IDisposable
 {
     public const double EpsilonPerJob = 8;
     public const double EpsilonLifetime = 10;

@@ -9,7 +9,7 @@ namespace FedActors.Simulation.Federation;
 /// The storage of a simulation: one file for the hub's journal and blobs, and one folder for the job's keys and state,
 /// which all hospitals share. Alternatively, everything stays in memory. The hospitals' journals always do.
 /// </summary>
-public sealed record SimulationStorage(StateDatabase Hub, IJobStore Hospitals)
+internal sealed record SimulationStorage(StateDatabase Hub, IJobStore Hospitals)
 {
     public static SimulationStorage InMemory => new(StateDatabase.InMemory, new MemoryJobStore());
 

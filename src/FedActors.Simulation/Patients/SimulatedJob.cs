@@ -16,7 +16,7 @@ namespace FedActors.Simulation.Patients;
 /// <summary>A job with its patients, checked and ready to run in a simulation.</summary>
 /// <param name="Opened">Its job is the one that the federation gets. That job's own sums decide the rest.</param>
 /// <param name="Notes">What the user should know before round 1, one sentence each.</param>
-public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes)
+internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes)
 {
     /// <summary>Null unless the job trains a model.</summary>
     public SimulatedTraining? Training { get; init; }

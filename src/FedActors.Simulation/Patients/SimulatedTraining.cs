@@ -11,7 +11,7 @@ namespace FedActors.Simulation.Patients;
 /// <summary>The model that a simulated job trains, and all patients as its inputs.</summary>
 /// <param name="Run">The job with the number of patients that a hub will add, if it has noise.</param>
 /// <param name="Model">With everything decided that the job leaves open.</param>
-public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, TrainableModel Model, FederatedData Data)
+internal sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, TrainableModel Model, FederatedData Data)
 {
     private static readonly ConditionalWeakTable<ModelDesign, SimulatedTraining> Refilled = [];
 

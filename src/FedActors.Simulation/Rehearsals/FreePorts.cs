@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace FedActors.Simulation.Rehearsals;
 
 /// <summary>Finds ports for nodes that start later on this machine.</summary>
-public static class FreePorts
+internal static class FreePorts
 {
     // The system never gives these ports to outgoing connections, because its own range begins above them.
     private const int First = 12_000;

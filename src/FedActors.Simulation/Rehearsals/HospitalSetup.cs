@@ -18,7 +18,7 @@ namespace FedActors.Simulation.Rehearsals;
 
 /// <summary>Does a hospital's work before a rehearsal: patients, policy, ledger and node file.</summary>
 /// <param name="federation">Has enrolled the hospital.</param>
-public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, LocalFederation federation)
+internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, LocalFederation federation)
 {
     private const string TableName = "patients.parquet";
     private const string PolicyName = "policy.conf";

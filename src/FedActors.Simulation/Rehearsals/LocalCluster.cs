@@ -10,7 +10,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// Three seed nodes on one database, with the hospitals as cluster members. The node files are the templates
 /// <c>hocon/member.conf</c> and <c>hocon/hospital-member.conf</c>, with this machine's addresses.
 /// </summary>
-public sealed class LocalCluster : IAsyncDisposable
+internal sealed class LocalCluster : IAsyncDisposable
 {
     private const string Loopback = "127.0.0.1";
     private const string PasswordName = "db.password";

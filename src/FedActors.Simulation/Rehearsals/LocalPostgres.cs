@@ -9,7 +9,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// A PostgreSQL server on loopback, from the programs that this machine has installed. It has a temporary folder of its
 /// own, because it refuses to run as root, and another user may not reach the rehearsal's folder.
 /// </summary>
-public sealed class LocalPostgres : IAsyncDisposable
+internal sealed class LocalPostgres : IAsyncDisposable
 {
     /// <summary>The database that <c>initdb</c> creates. Its owner is the user <c>fedactors</c>.</summary>
     public const string Database = "postgres";

@@ -8,7 +8,7 @@ using FedActors.Simulation.Faults;
 namespace FedActors.Simulation.Rehearsals;
 
 /// <summary>Reads a node's log in the text format, to tell the user why the node failed.</summary>
-public static partial class NodeLog
+internal static partial class NodeLog
 {
     private const int ShownLines = 3;
 

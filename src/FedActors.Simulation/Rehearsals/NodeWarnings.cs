@@ -5,7 +5,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// <summary>Shows the warnings of a rehearsal's nodes. Hospitals with rows of one table mostly give the same ones, so
 /// each is shown once. Thread-safe.</summary>
 /// <param name="say">Receives each line.</param>
-public sealed partial class NodeWarnings(Action<string> say)
+internal sealed partial class NodeWarnings(Action<string> say)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, string> _firstNodes = [];

@@ -4,7 +4,7 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Simulation.Rehearsals;
 
 /// <summary>A table may name its hospitals freely. A site's name must suit a folder and a certificate.</summary>
-public static partial class SiteNames
+internal static partial class SiteNames
 {
     private const int MaxStemLength = 56;
 

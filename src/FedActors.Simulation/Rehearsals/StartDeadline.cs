@@ -4,7 +4,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// Tells a slow start from one that hangs. A busy machine can take any time, so the deadline begins anew whenever a
 /// node says that it is still starting. Thread-safe.
 /// </summary>
-public sealed class StartDeadline(TimeProvider clock)
+internal sealed class StartDeadline(TimeProvider clock)
 {
     /// <summary>How long all nodes may be silent.</summary>
     public static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(5);

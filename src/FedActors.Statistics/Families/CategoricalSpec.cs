@@ -7,7 +7,7 @@ using FedActors.Tables.Groups;
 namespace FedActors.Statistics.Families;
 
 /// <summary>A regression whose outcome is a category. Levels without patients are dropped.</summary>
-public abstract class CategoricalSpec : ModelSpec
+internal abstract class CategoricalSpec : ModelSpec
 {
     /// <exception cref="FaultException">FA-1070: the outcome is no category, or lacks a needed order.</exception>
     protected CategoricalSpec(Formula formula, bool isOrdered)

@@ -32,7 +32,7 @@ public sealed class CoxFamily : RegressionFamily
 }
 
 /// <summary>A Cox model, bound to a formula. Each hospital is a stratum.</summary>
-public class CoxSpec(Formula formula, SurvivalOutcome outcome, bool isBreslow) : ModelSpec(formula)
+internal class CoxSpec(Formula formula, SurvivalOutcome outcome, bool isBreslow) : ModelSpec(formula)
 {
     public override SurvivalOutcome Survival => outcome;
     public override Expression Outcome => outcome.Event;

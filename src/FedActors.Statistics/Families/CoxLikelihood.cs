@@ -7,7 +7,7 @@ namespace FedActors.Statistics.Families;
 /// <summary>The sums of the test of proportional hazards. Each event counts with g = log(time).</summary>
 /// <param name="EventsAtZero">Events whose time has no logarithm.</param>
 /// <param name="SecondHessian">With g² instead of g.</param>
-public sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[] Hessian, double[] SecondHessian)
+internal sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[] Hessian, double[] SecondHessian)
 {
     public static int Measure(int columns) => 1 + columns + 2 * PackedSymmetricMatrix.Length(columns);
 

@@ -21,7 +21,7 @@ public sealed class MultinomialFamily : RegressionFamily
 }
 
 /// <summary>A multinomial model, bound to a formula.</summary>
-public sealed class MultinomialSpec(Formula formula) : CategoricalSpec(formula, isOrdered: false)
+internal sealed class MultinomialSpec(Formula formula) : CategoricalSpec(formula, isOrdered: false)
 {
     public override string Title => "a multinomial logistic regression";
     public override string? InverseLink => Formula.HasHospitalStrata ? null : "softmax";

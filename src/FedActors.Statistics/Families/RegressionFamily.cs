@@ -46,7 +46,7 @@ public abstract class RegressionFamily
 }
 
 /// <summary>A family whose fit with differential privacy has a proof. See NoisyFits.md.</summary>
-public interface IProvenWithNoise
+internal interface IProvenWithNoise
 {
     /// <summary>Adds the values and rules of the outcome. No rule may end the job.</summary>
     /// <exception cref="FaultException">FA-1070: the declared range of the outcome does not suit.</exception>

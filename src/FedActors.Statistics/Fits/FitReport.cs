@@ -22,7 +22,7 @@ public delegate string? Proposal(string key, string value);
 /// <summary>Publishes the coefficients of any fit, says how their errors were computed, and warns of doubtful ones.
 /// </summary>
 /// <param name="names">One for each coefficient.</param>
-public sealed class FitReport(Estimates estimates, string[] names, FitRemedies remedies)
+internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies remedies)
 {
     /// <summary>Whether a later part replaces the intervals, and says how it has computed them.</summary>
     public bool IsPooled { get; init; }

@@ -14,7 +14,7 @@ namespace FedActors.Statistics.Fits;
 /// <param name="NullLoss">The loss of a model without terms.</param>
 /// <param name="Saturated">The log-likelihood of a perfect prediction.</param>
 /// <param name="Pearson">Pearson's chi-square; 0 unless the distribution needs it.</param>
-public sealed record GlmTotals(double Hospitals, double NullLoss, double Saturated, double Pearson)
+internal sealed record GlmTotals(double Hospitals, double NullLoss, double Saturated, double Pearson)
 {
     public const int Length = 4;
 

@@ -27,7 +27,7 @@ public sealed record ColumnMoments(double[] Centres, double[] Scales, double Mea
 
 /// <summary>The first sum of a fit. Without centred columns, rounding would make year² look like a multiple of year.
 /// </summary>
-public sealed class MomentsStep(FitMethod method) : IFitStep
+internal sealed class MomentsStep(FitMethod method) : IFitStep
 {
     private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4, OffsetSumAt = 5;
 

@@ -16,7 +16,7 @@ namespace FedActors.Statistics.Fits;
 /// <summary>Cox's partial likelihood of some rows of one hospital.</summary>
 /// <param name="rows">Some or all of <see cref="Outcomes.RiskOrder"/>, in that order.</param>
 /// <param name="isBreslow">Whether tied times follow Breslow's method instead of Efron's.</param>
-public sealed class PartialLikelihood(PatientTable patients, int[] rows, bool isBreslow)
+internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool isBreslow)
 {
     // A variance below this share of the mean square is a rounding error.
     private const double Rounding = 1e-12;

@@ -11,7 +11,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Statistics.Fits;
 
 /// <summary>A model with <c>strata(hospital)</c> whose outcome has several classes.</summary>
-public abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, InterceptKind.EachHospital)
+internal abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, InterceptKind.EachHospital)
 {
     private const int MaxSteps = 200;
 

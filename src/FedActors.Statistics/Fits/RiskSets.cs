@@ -13,7 +13,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Statistics.Fits;
 
 /// <summary>Sums over the risk sets of one stratum. Events are numbered from the earliest on.</summary>
-public sealed class RiskSets
+internal sealed class RiskSets
 {
     private readonly List<int> _events = [];                                    // places in Rows
     private readonly List<EventRange> _ties = [];

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Statistics.Imputation;
 
 /// <summary>The faults of a multiple imputation.</summary>
-public static class ImputationFaults
+internal static class ImputationFaults
 {
     /// <summary>A warning in a result. A job with <c>mice</c> has left patients out, or has imputed nothing. So its
     /// result is in part, or wholly, one of complete cases.</summary>

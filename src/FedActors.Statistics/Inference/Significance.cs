@@ -7,7 +7,7 @@ namespace FedActors.Statistics.Inference;
 
 /// <summary>P-values and intervals. Their last bits depend on the platform, so only a job's end computes them.
 /// </summary>
-public static class Significance
+internal static class Significance
 {
     // Beyond this, Student's quantile follows from one term of its series (Abramowitz and Stegun 26.7.5).
     private const double ManyDegrees = 1e5;

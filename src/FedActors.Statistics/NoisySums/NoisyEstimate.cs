@@ -6,7 +6,7 @@ namespace FedActors.Statistics.NoisySums;
 
 /// <summary>An estimate from noisy sums, with the two parts of its variance.</summary>
 /// <param name="OfSampling">The variance that it would have without noise.</param>
-public readonly record struct NoisyEstimate(double Value, double OfSampling, double OfNoise)
+internal readonly record struct NoisyEstimate(double Value, double OfSampling, double OfNoise)
 {
     public double Variance => OfSampling + OfNoise;
 

@@ -10,7 +10,7 @@ namespace FedActors.Tables.Formulas;
 /// <summary>A row of <see cref="AlternativeSyntax"/>. Both texts are examples: a term, or a whole formula.</summary>
 /// <param name="Written">As people write it in R or patsy.</param>
 /// <param name="Here">What it means here, or what its refusal prints.</param>
-public sealed record AlternativeSyntaxRule(string Written, string Here)
+internal sealed record AlternativeSyntaxRule(string Written, string Here)
 {
     public bool IsAccepted => Propose is null;
 
@@ -22,7 +22,7 @@ public sealed record AlternativeSyntaxRule(string Written, string Here)
 }
 
 /// <summary>The table of other spellings. docs/analyses.md prints it.</summary>
-public static class AlternativeSyntax
+internal static class AlternativeSyntax
 {
     /// <summary>The first row that fits decides.</summary>
     public static ImmutableArray<AlternativeSyntaxRule> All { get; } =

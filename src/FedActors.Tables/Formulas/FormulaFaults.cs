@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Tables.Formulas;
 
 /// <summary>The faults and warnings of the folder Formulas.</summary>
-public static class FormulaFaults
+internal static class FormulaFaults
 {
     /// <summary>A filter, formula or prediction cannot be read, or it asks for more than the dictionary allows. A
     /// comparison has a declared column, and one of its values or a multiple of its <c>step</c>. A filter knows

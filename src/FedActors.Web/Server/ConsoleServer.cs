@@ -45,7 +45,8 @@ public sealed class ConsoleServer : IAsyncDisposable
         _app = builder.Build();
         _app.Use(GuardAsync).UseRouting().UseAuthentication().Use(RequireLoginAsync);
         var assets = typeof(ConsoleServer).Assembly;
-        MapAsset("/style.css", "text/css", EmbeddedFiles.Read("report.css") + EmbeddedFiles.Read("console.css", assets));
+        MapAsset(
+            "/style.css", "text/css", EmbeddedFiles.Read("report.css") + EmbeddedFiles.Read("console.css", assets));
         MapAsset("/live.js", "text/javascript", EmbeddedFiles.Read("live.js", assets));
         _app.MapPost("/logout", LogOutAsync);
         login.MapLogin(_app);

@@ -18,7 +18,7 @@ namespace FedActors.Core.Privacy.Accounting;
 /// Finds the noise of <see cref="DpEvent.SampledGaussian"/> for a privacy target. Events that the accountant
 /// already contains count against the target.
 /// </summary>
-public static class NoiseCalibration
+internal static class NoiseCalibration
 {
     private const int GridBits = 30;
 

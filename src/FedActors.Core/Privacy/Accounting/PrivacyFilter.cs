@@ -40,7 +40,7 @@ public readonly record struct CompositionRule(int? RenyiOrder, double Delta)
 /// Adds up the privacy loss of jobs whose parameters may depend on the results of earlier jobs. An accountant cannot do
 /// this, because its bound holds only if all parameters are fixed before the first job. Immutable.
 /// </summary>
-public sealed class PrivacyFilter
+internal sealed class PrivacyFilter
 {
     private readonly CompositionRule _rule;
     private readonly RdpAccountant? _divergences;                               // null for basic composition

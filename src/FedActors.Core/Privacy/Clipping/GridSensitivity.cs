@@ -1,7 +1,7 @@
 namespace FedActors.Core.Privacy.Clipping;
 
 /// <summary>How much one unit can change a sum after rounding to the integer grid, in grid units.</summary>
-public static class GridSensitivity
+internal static class GridSensitivity
 {
     /// <summary>
     /// The largest Euclidean norm of a vector after rounding. The vector had the norm <paramref name="l2"/>, and each

@@ -12,7 +12,7 @@ using FedActors.Core.Numerics;
 namespace FedActors.Core.Privacy.Clipping;
 
 /// <summary>Limits what one unit can add to a sum, for any data.</summary>
-public static class NormClipping
+internal static class NormClipping
 {
     private const double MinNormal = 2.2250738585072014e-308;
 

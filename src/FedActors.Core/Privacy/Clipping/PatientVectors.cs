@@ -1,11 +1,11 @@
 namespace FedActors.Core.Privacy.Clipping;
 
 /// <inheritdoc cref="IPatientVectors.WriteAsync"/>
-public delegate void PatientWriter(int patient, Span<double> vector);
+internal delegate void PatientWriter(int patient, Span<double> vector);
 
 /// <summary>Vectors that this process computes itself.</summary>
 /// <param name="count">The number of patients.</param>
-public sealed class PatientVectors(int count, PatientWriter write) : IPatientVectors
+internal sealed class PatientVectors(int count, PatientWriter write) : IPatientVectors
 {
     /// <inheritdoc/>
     public int Patients => count;

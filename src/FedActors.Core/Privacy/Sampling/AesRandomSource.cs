@@ -15,7 +15,7 @@ namespace FedActors.Core.Privacy.Sampling;
 
 /// <summary>Expands 32 bytes from the operating system to all random bytes that the noise needs. Not
 /// thread-safe.</summary>
-public sealed class AesRandomSource : IRandomSource, IDisposable
+internal sealed class AesRandomSource : IRandomSource, IDisposable
 {
     /// <summary>Bytes in a part.</summary>
     internal const int Short = 16 * 1024, Long = 64 * 1024;

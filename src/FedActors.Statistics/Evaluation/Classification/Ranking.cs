@@ -15,7 +15,8 @@ internal sealed record Ranking(Ranks[] Ranks, Func<int, int, int> FindBin)
         foreach (var output in Enumerable.Range(0, outputs))
         {
             double[] scores = [.. Enumerable.Range(0, rows.Truth.Rows).Select(row => rows.GetAnswer(row, output))];
-            ranks[output] = Classification.Ranks.RankExactly(scores, row => rows.IsPositive(row, output), out bins[output]);
+            ranks[output] =
+                Classification.Ranks.RankExactly(scores, row => rows.IsPositive(row, output), out bins[output]);
         }
         return new Ranking(ranks, (row, output) => bins[output][row]);
     }

@@ -6,7 +6,7 @@
 namespace FedActors.Statistics.Evaluation.Classification;
 
 /// <summary>Ranks a row among all rows, from a histogram of their scores.</summary>
-public sealed class Ranks
+internal sealed class Ranks
 {
     // For each bin: the share of the negatives below it, and the share of the positives above it.
     private readonly double[] _below;

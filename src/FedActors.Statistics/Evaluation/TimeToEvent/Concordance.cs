@@ -14,7 +14,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Statistics.Evaluation.TimeToEvent;
 
 /// <summary>Compares rows that lie in one place.</summary>
-public sealed class Concordance
+internal sealed class Concordance
 {
     private readonly int[] _ranks;
     private readonly double[] _weights;
