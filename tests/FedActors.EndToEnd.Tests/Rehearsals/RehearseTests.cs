@@ -311,7 +311,7 @@ public sealed class RehearseTests
         var job = new MadeUpJob($$"""
             model { kind = script, run = {{manner}}.py, start = start.safetensors }
             """);
-        File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Data.Tests", "Scripts", "trainer.py"),
+        File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Runners.Tests", "Scripts", "trainer.py"),
             job.PathOf($"{manner}.py"));
         using var start = File.Create(job.PathOf("start.safetensors"));
         Safetensors.Write(start, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),

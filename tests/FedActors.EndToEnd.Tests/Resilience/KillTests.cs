@@ -115,7 +115,7 @@ public sealed class KillTests : SharedNodes
     protected override ProcessFederation CreateFederation()
     {
         var federation = new ProcessFederation();
-        var script = Path.Combine(Fedactors.Root, "tests", "FedActors.Data.Tests", "Scripts", "trainer.py");
+        var script = Path.Combine(Fedactors.Root, "tests", "FedActors.Runners.Tests", "Scripts", "trainer.py");
         federation.Write("management.port = off", SmallFederation.PythonEnvironment, hasLedgers: true);
         foreach (var site in federation.Nodes)
         {

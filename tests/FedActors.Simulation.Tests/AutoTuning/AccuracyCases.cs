@@ -87,7 +87,7 @@ internal sealed class AccuracyCases : IDisposable
 
     private async Task ExportAsync()
     {
-        var script = Path.Combine(Checkout.Root, "tests", "FedActors.Simulation.Tests", "TuningFree", "x_rays.py");
+        var script = Path.Combine(Checkout.Root, "tests", "FedActors.Simulation.Tests", "AutoTuning", "x_rays.py");
         var start = new ProcessStartInfo(Needs.TorchPython, [script, SharedFolder.Path("data/child-chest-xray")])
         {
             WorkingDirectory = _folder,
