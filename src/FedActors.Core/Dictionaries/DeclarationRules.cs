@@ -11,7 +11,9 @@ public static class DeclarationRules
 
     private const int MaxEncoderLength = 300;
 
-    /// <summary>The place of a fault is the column and its key.</summary>
+    /// <summary>
+    /// Validates one declaration. Each fault's location is the column name and the key, such as <c>age.minimum</c>.
+    /// </summary>
     public static IEnumerable<Fault> FindFaults(DeclaredColumn column)
     {
         var faults = column.Type switch
@@ -58,8 +60,8 @@ public static class DeclarationRules
             yield return new Fault(
                 InputFaults.NotAllowedTogether, "Only a category has values.", "values", "Remove the key.");
 
-        if (!column.Labels.IsEmpty && column.Labels.Distinct().Count() != column.Values.Length
-            || column.Labels.Length > column.Values.Length)
+        var hasWrongLabelCount = !column.Labels.IsEmpty && column.Labels.Distinct().Count() != column.Values.Length;
+        if (hasWrongLabelCount || column.Labels.Length > column.Values.Length)
             yield return new Fault(InputFaults.ValueOutOfRange, "Each value needs one label of its own.", "labels",
                 "Write values = [F, M], labels = [Female, Male].");
         if (column.Type != ColumnType.Number && column.Encoder is not null)

@@ -5,19 +5,20 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;
 
-/// <summary>The columns that one image encoder has computed. A table proves their origin with a <i>mark</i>: a column
-/// that names the encoder in each row. So the mark survives a join, a CSV file, a database and a data frame.</summary>
+/// <summary>The columns that one image encoder has computed. A table proves their origin with a <i>marker</i>: a column
+/// that names the encoder in each row. So the marker survives a join, a CSV file, a database and a data
+/// frame.</summary>
 /// <param name="Encoder">As <see cref="DeclaredColumn.Encoder"/>.</param>
 public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Columns)
 {
-    /// <summary>The usual name of the mark. <c>ct_encoder</c> marks only the columns that begin with <c>ct_</c>.
+    /// <summary>The usual name of the marker. <c>ct_encoder</c> marks only the columns that begin with <c>ct_</c>.
     /// </summary>
     public const string Mark = "encoder";
 
-    // No declaration has this encoder.
+    // A placeholder for "the same encoder as the previous entry". No real encoder has an empty name.
     private const string Repeated = "";
 
-    /// <summary>Whether a column of this name is a mark.</summary>
+    /// <summary>Whether a column of this name is a marker.</summary>
     public static bool IsMark(string column) =>
         column.Equals(Mark, StringComparison.OrdinalIgnoreCase)
         || column.EndsWith($"_{Mark}", StringComparison.OrdinalIgnoreCase);
@@ -27,10 +28,10 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
     [
         .. columns.Where(column => column.Encoder is not null)
             .GroupBy(column => column.Encoder!, column => column.Name)
-            .Select(same => new EncodedColumns(same.Key, [.. same])),
+            .Select(group => new EncodedColumns(group.Key, [.. group])),
     ];
 
-    /// <summary>The marks of a new table with these columns: the name of each mark, and its encoder.</summary>
+    /// <summary>The markers of a new table with these columns: the name of each marker, and its encoder.</summary>
     public static List<KeyValuePair<string, string>> ListMarks(IEnumerable<DeclaredColumn> columns) =>
     [
         .. columns.Where(column => column.Encoder is not null)
@@ -38,8 +39,10 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
             .DistinctBy(mark => mark.Key, StringComparer.OrdinalIgnoreCase),
     ];
 
-    /// <summary>The entries without an encoder that only repeats the one before. A job has an entry for each of a
-    /// thousand numbers, and a study has room for few such jobs.</summary>
+    /// <summary>
+    /// Replaces each encoder that equals the previous entry's with a short placeholder. An embedding can have a
+    /// thousand columns, and repeating the encoder for each would exceed the size limit of a study.
+    /// </summary>
     public static ImmutableArray<DeclaredColumn> Abbreviate(ImmutableArray<DeclaredColumn> entries)
     {
         return [.. entries.Select((entry, k) => Repeats(k) ? entry with { Encoder = Repeated } : entry)];
@@ -62,8 +65,8 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
     /// <summary>The hash by which a policy allows the encoder: that of its file, or else that of its text.</summary>
     public Digest Identify()
     {
-        if (Encoder.Split(' ') is ["sha256", var named, ..] && Digest.TryParse(named, out var file))
-            return file;
+        if (Encoder.Split(' ') is ["sha256", var hashText, ..] && Digest.TryParse(hashText, out var fileHash))
+            return fileHash;
         return Digest.Of(Encoding.UTF8.GetBytes(Encoder));
     }
 

@@ -12,7 +12,7 @@ namespace FedActors.Core.Noise;
 
 /// <summary>The noise of one step: the parts of the job's budget that it takes, its noise multiplier and its grid.
 /// Thread-safe. See NoiseBudget.md.</summary>
-/// <param name="length">The numbers in a patient's vector.</param>
+/// <param name="length">The number of coordinates in a patient's vector.</param>
 /// <param name="weightCap">The largest public number of patients of one hospital.</param>
 public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
 {
@@ -33,7 +33,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     /// <summary>The job's guarantee, with the step's own clip and sampling rate.</summary>
     public PrivacyPlan Privacy { get; private init; } = budget.Privacy;
 
-    /// <summary>The numbers in one release. The last one counts the dropped patients.</summary>
+    /// <summary>The number of coordinates in one release. The last one counts the dropped patients.</summary>
     public int Dimension => length + 1;
 
     public int WeightCap => weightCap;
@@ -47,7 +47,7 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     /// <summary>The noisy sums in one round. Hospitals that share the noise release only one.</summary>
     public long SumsPerRound { get; private init; } = budget.SumsPerPart;
 
-    /// <summary>The bits of the ring in which hospitals send their noisy sum as whole numbers: 32 or 64. Null if each
+    /// <summary>The bits of the ring in which hospitals send their noisy sum as integers: 32 or 64. Null if each
     /// hospital adds all the noise itself, and sends something that follows from its sums.</summary>
     public int? RingBits { get; init; }
 
@@ -58,9 +58,9 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
         get
         {
             var sums = (double)Parts * budget.SumsPerPart / SumsPerRound;
-            var widening = Privacy.SamplingRate / budget.Privacy.SamplingRate;
-            var isOnePart = sums == 1 && widening == 1 && !Privacy.IsDistributed;
-            return isOnePart ? budget.Multiplier : Margin * budget.Multiplier * widening / Math.Sqrt(sums);
+            var samplingRatio = Privacy.SamplingRate / budget.Privacy.SamplingRate;
+            var isOnePart = sums == 1 && samplingRatio == 1 && !Privacy.IsDistributed;
+            return isOnePart ? budget.Multiplier : Margin * budget.Multiplier * samplingRatio / Math.Sqrt(sums);
         }
     }
 
@@ -94,7 +94,8 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     /// <exception cref="ArgumentException">The ring has no room.</exception>
     public QuantizationGrid ChooseGrid(int hospitals) => _byParticipants.GetOrAdd(hospitals, CreateGrid);
 
-    /// <summary>The code of a step with <see cref="RingBits"/>. Its sums are in units of the clip.</summary>
+    /// <summary>The fixed-point encoding of a step with <see cref="RingBits"/>. Its sums are in units of the
+    /// clip.</summary>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
     public FixedPointEncoding ChooseCode(int hospitals) =>
         new(RingBits!.Value, hospitals, weightCap, range: 1, Dimension,
@@ -121,10 +122,10 @@ public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
     /// <param name="included">The hospitals in the sum; null for all that are invited.</param>
     public double ComputeDeviation(int invited, int? included = null)
     {
-        double wholeNoises = included ?? invited;
+        double varianceFactor = included ?? invited;
         if (Privacy.IsDistributed)
-            wholeNoises = Math.Max(wholeNoises, Privacy.SurvivorsOf(invited)) / Privacy.HonestSharesOf(invited);
-        return Multiplier * Privacy.Clip * Math.Sqrt(wholeNoises) / Privacy.SamplingRate;
+            varianceFactor = Math.Max(varianceFactor, Privacy.SurvivorsOf(invited)) / Privacy.HonestSharesOf(invited);
+        return Multiplier * Privacy.Clip * Math.Sqrt(varianceFactor) / Privacy.SamplingRate;
     }
 
     /// <summary>Why so many invited hospitals cannot add this noise; empty if they can. Each fault names a key of

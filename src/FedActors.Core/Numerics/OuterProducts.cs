@@ -23,8 +23,8 @@ public static class OuterProducts
         {
             if (x[k] == 0)
                 continue;
-            var into = matrix.Slice(PackedSymmetricMatrix.RowStart(x.Length, k), x.Length - k);
-            AddMultiple(x[k..], weight * x[k], into);
+            var destination = matrix.Slice(PackedSymmetricMatrix.RowStart(x.Length, k), x.Length - k);
+            AddMultiple(x[k..], weight * x[k], destination);
         }
     }
 
@@ -68,36 +68,36 @@ public static class OuterProducts
         var order = rows.Length / RowsAtOnce;
         for (var k = 0; k < order; k++)
         {
-            var into = matrix[..(order - k)];
-            matrix = matrix[into.Length..];
-            var four = new FourRows(rows[k..], order, weights);
-            if (four.HasNoZero)
+            var destination = matrix[..(order - k)];
+            matrix = matrix[destination.Length..];
+            var rowBlock = new FourRows(rows[k..], order, weights);
+            if (rowBlock.HasNoZero)
             {
-                four.AddTo(into);
+                rowBlock.AddTo(destination);
                 continue;
             }
             for (var row = 0; row < RowsAtOnce; row++)
             {
-                var x = rows.Slice(row * order + k, into.Length);
+                var x = rows.Slice(row * order + k, destination.Length);
                 if (x[0] != 0)
-                    AddMultiple(x, weights[row] * x[0], into);
+                    AddMultiple(x, weights[row] * x[0], destination);
             }
         }
     }
 
     // The same bits as TensorPrimitives.FusedMultiplyAdd, whose checks take longer than these short rows.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void AddMultiple(ReadOnlySpan<double> x, double factor, Span<double> into)
+    private static void AddMultiple(ReadOnlySpan<double> x, double factor, Span<double> destination)
     {
         var factors = Vector256.Create(factor);
         var k = 0;
         for (; k + Vector256<double>.Count <= x.Length; k += Vector256<double>.Count)
         {
-            var sums = Vector256.Create<double>(into[k..]);
-            Vector256.FusedMultiplyAdd(Vector256.Create(x[k..]), factors, sums).CopyTo(into[k..]);
+            var sums = Vector256.Create<double>(destination[k..]);
+            Vector256.FusedMultiplyAdd(Vector256.Create(x[k..]), factors, sums).CopyTo(destination[k..]);
         }
         for (; k < x.Length; k++)
-            into[k] = Math.FusedMultiplyAdd(x[k], factor, into[k]);
+            destination[k] = Math.FusedMultiplyAdd(x[k], factor, destination[k]);
     }
 
     // Four rows from one column on. Each is multiplied by its weight and its first number.

@@ -1,12 +1,12 @@
 //  Fixed-point code for sums of updates
-//      Converts numbers in [-Range, +Range], times a whole weight, to residues mod 2^w. The sum of all parties'
+//      Converts numbers in [-Range, +Range], times an integer weight, to residues mod 2^w. The sum of all parties'
 //      residues never wraps around. Sums are exact integers, so they have the same bytes for any order, thread, node or
 //      restart.
 //  Source:   Bonawitz et al., CCS 2017 (aggregation in Z_R); rounding to nearest, ties to even.
-//  Layout:   d values, each weight·x·Scale. Then four whole numbers: the weight, the constant 1, whether the party
+//  Layout:   d values, each weight·x·Scale. Then four integers: the weight, the constant 1, whether the party
 //            shortened its update, and whether its training failed. The last two are 0 or 1, so their sums count
 //            parties. The sum of the constants must equal the number of parties.
-//            Then any counts that the round asks for: whole numbers that are added without a weight. Last,
+//            Then any counts that the round asks for: integers that are added without a weight. Last,
 //            the loss and the running statistics of a training: UpdateTrailer.cs.
 //  Scale:    suits parties of a usual weight, by default the cap. A party of more than about twice this weight gets a
 //            smaller range, so that its words are no larger than those of the others.
@@ -26,7 +26,7 @@ namespace FedActors.Core.Quantization;
 /// <summary>Encodes one party's weighted update as integers mod 2^w, and decodes the sum of many.</summary>
 public sealed record FixedPointEncoding : UpdateEncoding
 {
-    /// <summary>Number of whole numbers after the values: weight, constant 1, shortened updates, failures.</summary>
+    /// <summary>Number of integers after the values: weight, constant 1, shortened updates, failures.</summary>
     public const int HiddenCoordinates = 4;
 
     // A hub could name too few patients to shrink the range of large hospitals. Their weight stops growing instead.
@@ -38,7 +38,7 @@ public sealed record FixedPointEncoding : UpdateEncoding
     /// <param name="range">The largest absolute value of a coordinate, above 0.</param>
     /// <param name="values">d: the number of values in an update, at least 1.</param>
     /// <param name="counts">The number of additional counts, at least 0.</param>
-    /// <param name="maxScaleBits">Limits the grid to 2^mostScaleBits steps for each unit.</param>
+    /// <param name="maxScaleBits">Limits the grid to 2^maxScaleBits steps for each unit.</param>
     /// <param name="typicalWeight">The weight that the scale suits, 1 to the cap. Null: the cap.</param>
     /// <exception cref="ArgumentException">A parameter is out of range, or the ring is too small for a scale of at
     /// least 1. </exception>
@@ -112,6 +112,10 @@ public sealed record FixedPointEncoding : UpdateEncoding
     /// <inheritdoc />
     public override int Bytes => checked(Words * ValueBytes);
 
+    private int ShortenedIndex => Values + 2;
+
+    private int FailedIndex => Values + 3;
+
     private int CountsAt => Values + HiddenCoordinates;
 
     private int TrainingAt => CountsAt + Counts;
@@ -136,8 +140,8 @@ public sealed record FixedPointEncoding : UpdateEncoding
     {
         var range = GetRange(weight);
         var factor = weight * Scale;
-        var done = RingBits == 32 ? WriteVectors(values, range, factor, encoded[(sizeof(int) * at)..]) : 0;
-        for (var i = done; i < values.Length; i++)
+        var vectorizedCount = RingBits == 32 ? WriteVectors(values, range, factor, encoded[(sizeof(int) * at)..]) : 0;
+        for (var i = vectorizedCount; i < values.Length; i++)
         {
             if (!(Math.Abs(values[i]) <= range))
                 throw new ArgumentException("A coordinate is not finite or is beyond the range.", nameof(values));
@@ -157,44 +161,44 @@ public sealed record FixedPointEncoding : UpdateEncoding
                 $"The weight must be from 1 to {WeightCap}, not {details.Weight}.", nameof(details));
         Put(encoded, Values, details.Weight);
         Put(encoded, ConstantOneAt, 1);
-        Put(encoded, Values + 2, details.IsShortened ? 1 : 0);
-        Put(encoded, Values + 3, details.HasFailed ? 1 : 0);
+        Put(encoded, ShortenedIndex, details.IsShortened ? 1 : 0);
+        Put(encoded, FailedIndex, details.HasFailed ? 1 : 0);
         PutAll(encoded, CountsAt, details.Counts.AsSpan());
         PutAll(encoded, TrainingAt, new UpdateTrailer(this).Write(details));
     }
 
     /// <summary>
-    /// Encodes whole numbers that are already in grid units and include noise. Each unit adds
+    /// Encodes integers that are already in grid units and include noise. Each unit adds
     /// 1/(<see cref="Scale"/>·Omega) to the mean. A number beyond the ring is clamped. This never happens to a sum with
     /// noise if <see cref="Scale"/> was chosen with enough space for the noise.
     /// </summary>
-    /// <param name="whole">At most <see cref="Values"/> numbers. The remaining values are 0.</param>
+    /// <param name="integers">At most <see cref="Values"/> numbers. The remaining values are 0.</param>
     /// <param name="weight">1 to <see cref="WeightCap"/>.</param>
     /// <param name="residues">Length <see cref="Bytes"/>; overwritten with little-endian words.</param>
     /// <exception cref="ArgumentException">A length or the weight is out of range.</exception>
-    public void EncodeWhole(ReadOnlySpan<long> whole, long weight, Span<byte> residues)
+    public void EncodeWhole(ReadOnlySpan<long> integers, long weight, Span<byte> residues)
     {
-        if (whole.Length > Values || residues.Length != Bytes)
+        if (integers.Length > Values || residues.Length != Bytes)
             throw new ArgumentException(
-                $"{Values} values and {Bytes} bytes are needed, not {whole.Length} and {residues.Length}.");
+                $"{Values} values and {Bytes} bytes are needed, not {integers.Length} and {residues.Length}.");
         if (weight < 1 || weight > WeightCap)
             throw new ArgumentException($"The weight must be from 1 to {WeightCap}, not {weight}.", nameof(weight));
         residues.Clear();
-        for (var i = 0; i < whole.Length; i++)
-            Put(residues, i, whole[i]);
+        for (var i = 0; i < integers.Length; i++)
+            Put(residues, i, integers[i]);
         Put(residues, Values, weight);
         Put(residues, ConstantOneAt, 1);
     }
 
     /// <summary>Replaces counts of an encoded update by random words. They cover the whole range that the secure sum
     /// allows a party, which is far wider than any true count. So they hide the other parties' counts too.</summary>
-    /// <param name="places">Among the counts, from 0.</param>
-    public void Scramble(IReadOnlyList<int> places, IRandomSource random, Span<byte> encoded)
+    /// <param name="countIndexes">Among the counts, from 0.</param>
+    public void Scramble(IReadOnlyList<int> countIndexes, IRandomSource random, Span<byte> encoded)
     {
         var largest = (RingBits == 32 ? int.MaxValue : long.MaxValue) / Parties;
         var choices = 2 * (UInt128)largest + 1;
-        using var words = new RandomWordBuffer(random, 2L * places.Count);
-        foreach (var index in places)
+        using var words = new RandomWordBuffer(random, 2L * countIndexes.Count);
+        foreach (var index in countIndexes)
         {
             // With 128 bits, the remainder has no bias that anybody could measure.
             var bits = new UInt128(words.Next(), words.Next());
@@ -217,12 +221,12 @@ public sealed record FixedPointEncoding : UpdateEncoding
         var mean = MeanVector.FromIntegers(sum[..(ValueBytes * Values)], RingBits, Scale * weight);
         var counts = ImmutableCollectionsMarshal.AsImmutableArray(ReadWords(words, CountsAt, TrainingAt));
         var decoded = new DecodedSum(
-            mean, weight, parties, (int)Word(words, Values + 2), (int)Word(words, Values + 3), counts);
+            mean, weight, parties, (int)Word(words, ShortenedIndex), (int)Word(words, FailedIndex), counts);
         return new UpdateTrailer(this).Read(ReadWords(words, TrainingAt, Words), decoded);
     }
 
-    /// <summary>The room that such vectors need.</summary>
-    /// <param name="noiseTail">The room that one party's noise needs in a word.</param>
+    /// <summary>The ring parameters of this encoding.</summary>
+    /// <param name="noiseTail">The headroom that one party's noise needs in a word.</param>
     public RingParameters ToRing(double noiseTail) => new(RingBits, ScaleBits, Range, FullWeight, noiseTail);
 
     /// <summary>Writes all that decides the meaning of a word.</summary>
@@ -236,8 +240,8 @@ public sealed record FixedPointEncoding : UpdateEncoding
         if (sum.Length != Bytes)
             return false;
         var weight = Word(sum, Values);
-        var shortened = Word(sum, Values + 2);
-        var failed = Word(sum, Values + 3);
+        var shortened = Word(sum, ShortenedIndex);
+        var failed = Word(sum, FailedIndex);
         return Word(sum, ConstantOneAt) == parties && weight >= parties && weight <= (long)parties * WeightCap
             && shortened >= 0 && shortened <= parties && failed >= 0 && failed <= parties
             && new UpdateTrailer(this).Fit(ReadWords(sum, TrainingAt, Words), parties, weight);
@@ -249,7 +253,7 @@ public sealed record FixedPointEncoding : UpdateEncoding
     {
         if (!(range * Math.Abs(factor) <= int.MaxValue))
             return 0;
-        // The sum with 1.5 * 2^52 is rounded to a whole number, ties to even. Its lowest 32 bits are that word.
+        // The sum with 1.5 * 2^52 is rounded to an integer, ties to even. Its lowest 32 bits are that word.
         var rounder = new Vector<double>(3L << 51);
         var ranges = new Vector<double>(range);
         var words = MemoryMarshal.Cast<byte, int>(encoded);
@@ -276,7 +280,7 @@ public sealed record FixedPointEncoding : UpdateEncoding
         return words;
     }
 
-    // Word() needs a little-endian machine. Of the platforms that .NET 10 supports, only s390x is not.
+    // This method needs a little-endian machine. Of the platforms that .NET 10 supports, only s390x is not.
     private long Word(ReadOnlySpan<byte> sum, int index) => RingBits == 32
         ? MemoryMarshal.Cast<byte, int>(sum)[index]
         : MemoryMarshal.Cast<byte, long>(sum)[index];

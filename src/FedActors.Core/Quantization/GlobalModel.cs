@@ -11,8 +11,8 @@ namespace FedActors.Core.Quantization;
 /// </summary>
 public sealed class GlobalModel
 {
-    // A larger model does not keep its numbers twice.
-    private const int MaxKept = 1 << 25;                                       // bytes
+    // A float32 model up to this size caches its values as doubles. A larger model converts them on each use.
+    private const int MaxKept = 1 << 25;
 
     private readonly byte[] _content;
     private readonly int _length;

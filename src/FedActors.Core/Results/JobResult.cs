@@ -68,13 +68,13 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     public ImmutableArray<ResultCurve> Curves { get; init; } = [];
 
-    /// <summary>The figures of the analysis <c>describe</c>, with rounded counts.</summary>
+    /// <summary>The statistics of the analysis <c>describe</c>, with rounded counts.</summary>
     public JsonNode? Description { get; init; }
 
-    /// <summary>Sentences that say how the figures were computed, for a paper's methods.</summary>
+    /// <summary>Sentences that say how the statistics were computed, for a paper's methods.</summary>
     public ImmutableArray<string> Methods { get; init; } = [];
 
-    /// <summary>The words for readers, by the names of columns, values (<c>sex=F</c>), terms and groups. Null if no
+    /// <summary>Display labels, by the names of columns, values (<c>sex=F</c>), terms and groups. Null if no
     /// name has any.</summary>
     public ImmutableSortedDictionary<string, string>? Labels { get; init; }
 
@@ -127,8 +127,8 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <param name="columns">The columns or terms that the warning is about.</param>
     public JobResult Warn(FaultNumber number, string text, params IEnumerable<string> columns)
     {
-        ImmutableArray<string> named = [.. columns];
-        var warning = new Warning(number.Code(), text) { Columns = named.IsEmpty ? null : named };
+        ImmutableArray<string> columnNames = [.. columns];
+        var warning = new Warning(number.Code(), text) { Columns = columnNames.IsEmpty ? null : columnNames };
         return this with { Warnings = Warnings.Add(warning) };
     }
 
@@ -143,16 +143,17 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>The result with one more sentence about its methods.</summary>
     public JobResult Explain(string method) => this with { Methods = Methods.Add(method) };
 
-    /// <summary>The result with words for a name. An earlier label stays, and an empty one is ignored.</summary>
+    /// <summary>The result with a display label for a name. An earlier label stays, and an empty one is
+    /// ignored.</summary>
     public JobResult AddLabel(string name, string label)
     {
-        var known = (Labels ?? ImmutableSortedDictionary<string, string>.Empty).WithComparers(StringComparer.Ordinal);
-        return label.Length == 0 || label == name || known.ContainsKey(name)
+        var labels = (Labels ?? ImmutableSortedDictionary<string, string>.Empty).WithComparers(StringComparer.Ordinal);
+        return label.Length == 0 || label == name || labels.ContainsKey(name)
             ? this
-            : this with { Labels = known.Add(name, label) };
+            : this with { Labels = labels.Add(name, label) };
     }
 
-    /// <summary>The words for a name, or else that name.</summary>
+    /// <summary>The display label of a name, or else that name.</summary>
     public string Label(string name) => Labels?.GetValueOrDefault(name) ?? name;
 
     /// <summary>Rounds a count, unless it is the total of patients or rows that the job has used.</summary>
@@ -181,7 +182,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     public ResultCurve? FindCurve(string name) => Curves.FirstOrDefault(curve => curve.Name == name);
 
-    /// <summary>The result with a key of the analysis's own. It replaces an earlier value of that key.</summary>
+    /// <summary>The result with an analysis-specific key. It replaces an earlier value of that key.</summary>
     /// <param name="options">Null for <see cref="ResultJson"/>.</param>
     public JobResult With<T>(string key, T part, JsonSerializerOptions? options = null)
     {
@@ -192,7 +193,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         return this with { Parts = parts };
     }
 
-    /// <summary>The value of a key of the analysis's own; the default if the result has no such key.</summary>
+    /// <summary>The value of an analysis-specific key; the default if the result has no such key.</summary>
     /// <inheritdoc cref="With" path="/param"/>
     public T? Find<T>(string key, JsonSerializerOptions? options = null)
     {

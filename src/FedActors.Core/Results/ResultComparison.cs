@@ -14,14 +14,14 @@ internal static class ResultComparison
     private const string WholeFile = "the file's top level";
 
     /// <summary>The path of the first difference, such as <c>terms[2].estimate</c>; null if there is none.</summary>
-    /// <param name="own">The path holds only keys of this version.</param>
-    /// <param name="other">Any bytes.</param>
-    public static string? FindDifference(ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> other)
+    /// <param name="expected">The path holds only keys of this version.</param>
+    /// <param name="actual">Any bytes.</param>
+    public static string? FindDifference(ReadOnlyMemory<byte> expected, ReadOnlyMemory<byte> actual)
     {
         try
         {
-            using var first = JsonDocument.Parse(own);
-            using var second = JsonDocument.Parse(other);
+            using var first = JsonDocument.Parse(expected);
+            using var second = JsonDocument.Parse(actual);
             var path = Compare(first.RootElement, second.RootElement);
             return path == "" ? WholeFile : path?.TrimStart('.');
         }
@@ -32,43 +32,43 @@ internal static class ResultComparison
     }
 
     // Each method returns the path below the compared values. An empty path means that these values themselves differ.
-    private static string? Compare(JsonElement own, JsonElement other)
+    private static string? Compare(JsonElement expected, JsonElement actual)
     {
-        if (own.ValueKind != other.ValueKind)
+        if (expected.ValueKind != actual.ValueKind)
             return "";
-        return own.ValueKind switch
+        return expected.ValueKind switch
         {
-            JsonValueKind.Object => CompareObjects(own, other),
-            JsonValueKind.Array => CompareLists(own, other),
-            JsonValueKind.Number when !IsClose(own.GetDouble(), other) => "",
-            JsonValueKind.String when own.GetString() != other.GetString() => "",
+            JsonValueKind.Object => CompareObjects(expected, actual),
+            JsonValueKind.Array => CompareLists(expected, actual),
+            JsonValueKind.Number when !IsClose(expected.GetDouble(), actual) => "",
+            JsonValueKind.String when expected.GetString() != actual.GetString() => "",
             _ => null,
         };
     }
 
-    private static string? CompareObjects(JsonElement own, JsonElement other)
+    private static string? CompareObjects(JsonElement expected, JsonElement actual)
     {
-        foreach (var (first, second) in own.EnumerateObject().Zip(other.EnumerateObject()))
+        foreach (var (first, second) in expected.EnumerateObject().Zip(actual.EnumerateObject()))
         {
             if (first.Name != second.Name)
                 return $".{first.Name}";
-            if (Compare(first.Value, second.Value) is { } below)
-                return $".{first.Name}{below}";
+            if (Compare(first.Value, second.Value) is { } subPath)
+                return $".{first.Name}{subPath}";
         }
-        return own.GetPropertyCount() == other.GetPropertyCount() ? null : "";
+        return expected.GetPropertyCount() == actual.GetPropertyCount() ? null : "";
     }
 
-    private static string? CompareLists(JsonElement own, JsonElement other)
+    private static string? CompareLists(JsonElement expected, JsonElement actual)
     {
-        foreach (var (index, (first, second)) in own.EnumerateArray().Zip(other.EnumerateArray()).Index())
+        foreach (var (index, (first, second)) in expected.EnumerateArray().Zip(actual.EnumerateArray()).Index())
         {
-            if (Compare(first, second) is { } below)
-                return $"[{index}]{below}";
+            if (Compare(first, second) is { } subPath)
+                return $"[{index}]{subPath}";
         }
-        return own.GetArrayLength() == other.GetArrayLength() ? null : "";
+        return expected.GetArrayLength() == actual.GetArrayLength() ? null : "";
     }
 
-    private static bool IsClose(double own, JsonElement other) =>
-        other.TryGetDouble(out var number) && double.IsFinite(number)
-        && Math.Abs(own - number) <= Tolerance * Math.Max(Math.Abs(own), Math.Abs(number));
+    private static bool IsClose(double expected, JsonElement actual) =>
+        actual.TryGetDouble(out var number) && double.IsFinite(number)
+        && Math.Abs(expected - number) <= Tolerance * Math.Max(Math.Abs(expected), Math.Abs(number));
 }

@@ -57,11 +57,12 @@ internal sealed class RowLayout<TRow>
     public TRow Read(ImmutableArray<string> columns, ResultRow row)
     {
         var labels = columns.Zip(row.Labels).ToLookup(cell => cell.First, cell => cell.Second);
-        var unread = columns.Skip(row.Labels.Length)
+        var remainingValues = columns.Skip(row.Labels.Length)
             .Zip(row.Values, (column, value) => new NamedValue(column, value)).ToList();
 
         // The columns with fixed names come first. The others are those that remain.
-        var known = NumberFields.ToDictionary(field => field, field => Take(field, one => one.Column == field.Column));
+        var fixedValues =
+            NumberFields.ToDictionary(field => field, field => Take(field, one => one.Column == field.Column));
         return (TRow)_constructor.Invoke(Array.ConvertAll(_fields, ReadField));
 
         object ReadField(Field field)
@@ -69,18 +70,18 @@ internal sealed class RowLayout<TRow>
             if (field.Type == typeof(string))
                 return labels[field.Column].FirstOrDefault() ?? throw RefuseMissing(field);
             if (field.Type == typeof(double))
-                return known[field].Value;
+                return fixedValues[field].Value;
             if (field.Type == typeof(PublishedCount))
-                return PublishedCount.Unrounded(known[field].Value);
+                return PublishedCount.Unrounded(fixedValues[field].Value);
             if (field.Type == typeof(NamedValue))
                 return Take(field, _ => true);
-            return unread.ToImmutableArray();
+            return remainingValues.ToImmutableArray();
         }
 
         NamedValue Take(Field field, Predicate<NamedValue> fits)
         {
-            var found = unread.Find(fits) ?? throw RefuseMissing(field);
-            unread.Remove(found);
+            var found = remainingValues.Find(fits) ?? throw RefuseMissing(field);
+            remainingValues.Remove(found);
             return found;
         }
     }

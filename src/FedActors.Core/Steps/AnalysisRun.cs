@@ -14,8 +14,8 @@ using FedActors.Protocol.Text;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// Leads a job's analysis through the rounds, and enforces the rules that hold for every analysis. All hospitals
-/// call the same methods with the same sums. So they reach the same states and the same questions.
+/// Drives a job's analysis through its rounds, and enforces the rules that hold for every analysis. All hospitals call
+/// the same methods with the same aggregates, so they derive the same states and the same steps.
 /// </summary>
 public sealed class AnalysisRun
 {
@@ -60,7 +60,10 @@ public sealed class AnalysisRun
     /// <summary>The hospitals that a round needs, before a step or an exact analysis asks for more.</summary>
     public Quorum Quorum => new(Job.Participation, Job.Privacy.IsDistributed ? Job.Privacy.DescribeSharing() : null);
 
-    /// <summary>What the hub must know of this job. Ask the job as it is signed, without its start.</summary>
+    /// <summary>
+    /// The summary that the hub needs to schedule the job. Read it from the run of the job as signed, without a
+    /// <see cref="JobStart"/>.
+    /// </summary>
     public JobOutline Outline => field ??= DrawOutline();
 
     /// <summary>Reads a job, and builds its analysis.</summary>
@@ -85,15 +88,15 @@ public sealed class AnalysisRun
     /// job stays readable, because a study must still count what it has cost.</summary>
     public Fault? CheckRevision()
     {
-        var named = Job.Settings.Revision;
-        if (named == Limits.Revision)
+        var jobRevision = Job.Settings.Revision;
+        if (jobRevision == Limits.Revision)
             return null;
-        var fix = named > Limits.Revision
+        var fix = jobRevision > Limits.Revision
             ? "The hospital must update FedActors. Then submit the job again."
             : "The researcher must update FedActors, and so must each other hospital. A job that has begun, or is not "
                 + "planned, then needs a new name. A planned job needs 'fedactors study amend'.";
         return new Fault(StudyFaults.OtherRevision,
-            $"The job needs revision {named} of the analysis {Job.Settings.Analysis}, but FedActors "
+            $"The job needs revision {jobRevision} of the analysis {Job.Settings.Analysis}, but FedActors "
                 + $"{SoftwareVersion.Text} at this hospital has revision {Limits.Revision}.", "job", fix);
     }
 
@@ -101,7 +104,7 @@ public sealed class AnalysisRun
     public RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
         _analysis.MeasureNeed(hospitals, data);
 
-    /// <summary>The most that the job's noise lets it reveal; default for a job without differential privacy.</summary>
+    /// <summary>The job's maximum privacy cost (epsilon, delta); zero for a job without differential privacy.</summary>
     public PrivacyBudget Price()
     {
         if (Budget is not { } budget)
@@ -109,9 +112,10 @@ public sealed class AnalysisRun
         return Job.Privacy.Epsilon is { } limit ? new PrivacyBudget(limit, Job.Privacy.Delta) : budget.Terms.Cost;
     }
 
-    /// <summary>Whether every sum of the job must hold all hospitals of its study. Without differential privacy, that
-    /// is the default.
-    /// Only training by gradient steps allows dropouts unasked: it runs for hours, and needs the same trust anyway.
+    /// <summary>
+    /// Whether every sum must include all hospitals of the study, which is the default without differential privacy.
+    /// Only gradient training tolerates dropouts by default: it runs for hours, and needs the same trust in either
+    /// case.
     /// </summary>
     /// <param name="hospitals">Those of the study, sorted.</param>
     public bool NeedsAll(ImmutableArray<HospitalId> hospitals)
@@ -182,10 +186,10 @@ public sealed class AnalysisRun
         }
 
         var deviation = noise?.ComputeDeviation(round.Encoding.Parties, sum.Parties) ?? 0;
-        var open = new DecryptedSum(sum) { Noise = deviation };
+        var decrypted = new DecryptedSum(sum) { Noise = deviation };
         if (round.Step is SumStep step)
-            open = open with { Totals = step.ReadTotals(sum) };
-        return _analysis.Update(state, open) with { Sums = state.Sums + 1 };
+            decrypted = decrypted with { Totals = step.ReadTotals(sum) };
+        return _analysis.Update(state, decrypted) with { Sums = state.Sums + 1 };
     }
 
     /// <summary>What the finished job publishes.</summary>
@@ -193,14 +197,17 @@ public sealed class AnalysisRun
     /// <param name="members">The hospitals of the job's study.</param>
     public JobResult Finish(AnalysisState state, IReadOnlyList<RoundRecord> rounds, ImmutableArray<HospitalId> members)
     {
-        var quorum = state.Find<FixedHospitals>() is { } all ? Quorum.NeedingAll(all.ToIds()) : Quorum;
+        var quorum = state.Find<FixedHospitals>() is { } fixedHospitals
+            ? Quorum.NeedingAll(fixedHospitals.ToIds())
+            : Quorum;
         var summary = new RoundSummary(this, quorum, rounds);
         var result = summary.Complete(_analysis.Finish(state, summary.Begin()));
         result = DroppedPatients.Publish(state, result);
         return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
     }
 
-    // The inputs of an earlier model follow from that job's sums. So only the job as it is signed counts.
+    // Ignore inputs inherited from an earlier model. They depend on that job's aggregates, which the vector lengths
+    // must not reveal.
     private MaxVectorLengths FindLongest(AnalysisFactory analyses)
     {
         if (Job.Start.Inherited.Length == 0)
@@ -245,14 +252,16 @@ public sealed class AnalysisRun
 
     private void CheckStart()
     {
-        if (Job.Terms.StartFrom is not null && WarmStart is null || Job.Terms.Weights is not null && Model is null)
+        var hasUnsupportedWarmStart = Job.Terms.StartFrom is not null && WarmStart is null;
+        if (hasUnsupportedWarmStart || (Job.Terms.Weights is not null && Model is null))
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The analysis {Job.Settings.Analysis} starts from no model.", "job.start-from", "Remove the key."));
     }
 
     private void CheckBudget()
     {
-        if (Budget is { } budget ? !KeepsGuarantee(budget) : Job.HasNoise)
+        var plansRequestedNoise = Budget is { } budget ? KeepsGuarantee(budget) : !Job.HasNoise;
+        if (!plansRequestedNoise)
             throw RefuseNoise("The analysis does not plan the noise that its job asks for.");
         if (!Limits.Noise.All(IsOfBudget))
             throw RefuseNoise("The job's privacy budget does not cover a step of the analysis.");

@@ -5,8 +5,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// Runs analyses one after another, for example: prepare, fit, evaluate. Each part starts with the findings and weights
-/// of those before it, and counts its own sums from 0. A part may ask nothing.
+/// Runs analyses one after another, for example: prepare, fit, evaluate. Each part starts with the state and weights
+/// that the earlier parts left, and counts its rounds from 0. A part may need no round at all.
 /// </summary>
 public sealed class AnalysisSequence : IAnalysis
 {
@@ -36,11 +36,16 @@ public sealed class AnalysisSequence : IAnalysis
         };
     }
 
-    /// <summary>None of them is a sequence. A part may hide a sequence only if that one <see cref="IsInner"/>.
+    /// <summary>
+    /// The parts, with nested sequences flattened. A part may wrap another sequence only if that sequence has
+    /// <see cref="IsInner"/> set.
     /// </summary>
     public ImmutableArray<IAnalysis> Parts => _parts;
 
-    /// <summary>Whether it runs within one part of another sequence, and so needs a position of its own.</summary>
+    /// <summary>
+    /// Whether this sequence runs inside a part of another sequence. It then stores its position under a separate key
+    /// in the state.
+    /// </summary>
     public bool IsInner { get; init; }
 
     public AnalysisLimits Limits { get; }
@@ -58,7 +63,7 @@ public sealed class AnalysisSequence : IAnalysis
     public RequiredSampleSize? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
         _parts.Select(part => part.MeasureNeed(hospitals, data)).FirstOrDefault(need => need is not null);
 
-    public AnalysisState Start(AnalysisState before) => Begin(part: 0, before, sumsBefore: 0);
+    public AnalysisState Start(AnalysisState before) => StartNextActivePart(part: 0, before, sumsBefore: 0);
 
     public Step? NextStep(AnalysisState state)
     {
@@ -71,11 +76,11 @@ public sealed class AnalysisSequence : IAnalysis
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var (part, sumsBefore) = FindPosition(state);
-        var ownSums = state.Sums - sumsBefore;
-        var folded = _parts[part].Update(state with { Sums = ownSums }, sum);
-        if (_parts[part].NextStep(folded with { Sums = ownSums + 1 }) is not null)
-            return folded;
-        return Begin(part + 1, folded, state.Sums + 1);
+        var sumsInPart = state.Sums - sumsBefore;
+        var updatedState = _parts[part].Update(state with { Sums = sumsInPart }, sum);
+        if (_parts[part].NextStep(updatedState with { Sums = sumsInPart + 1 }) is not null)
+            return updatedState;
+        return StartNextActivePart(part + 1, updatedState, state.Sums + 1);
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) =>
@@ -84,8 +89,8 @@ public sealed class AnalysisSequence : IAnalysis
     public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
         _parts.Aggregate(result, (soFar, part) => part.Review(state, soFar, rounds));
 
-    // Starts parts until one has a question.
-    private AnalysisState Begin(int part, AnalysisState state, int sumsBefore)
+    // Starts the parts from this index on, until one of them has a step to run.
+    private AnalysisState StartNextActivePart(int part, AnalysisState state, int sumsBefore)
     {
         for (; part < _parts.Length; part++)
         {

@@ -15,7 +15,7 @@ namespace FedActors.Core.Steps;
 /// </summary>
 public sealed class JobHistory
 {
-    // All hospitals of a simulation share one history, and ask it the same in each round.
+    // Caches for the last round. All hospitals of a simulation share one history, and make the same calls.
     private RoundTask? _planned;
     private DescribedRound? _described;
 
@@ -80,12 +80,12 @@ public sealed class JobHistory
     /// <summary>Reads <see cref="Write"/>. Null if the parts are damaged, or belong to another job.</summary>
     public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts, int members)
     {
-        if (parts is not [var header, var findings, var weights, var kept]
+        if (parts is not [var header, var stateParts, var weights, var keptModel]
             || OutcomeJson.Read<Stored>(header) is not { } stored)
             return null;
-        var state = new AnalysisState(StateParts.Parse(findings), ReadModel(weights))
+        var state = new AnalysisState(StateParts.Parse(stateParts), ReadModel(weights))
         {
-            Kept = ReadModel(kept),
+            Kept = ReadModel(keptModel),
             Sums = stored.Rounds.Length,
         };
         if (stored.Run != run.Hash || stored.State != state.Hash || state.Parts.KeptModel != state.Kept.Hash)
@@ -111,9 +111,9 @@ public sealed class JobHistory
     /// <inheritdoc cref="AnalysisRun.PlanRound(AnalysisState, ImmutableArray{HospitalId})" path="/exception"/>
     public RoundTask Plan(ImmutableArray<HospitalId> participants)
     {
-        if (_planned is { } known
-            && (known.Participants == participants || known.Participants.SequenceEqual(participants)))
-            return known;
+        if (_planned is { } cached
+            && (cached.Participants == participants || cached.Participants.SequenceEqual(participants)))
+            return cached;
         return _planned = Run.PlanRound(State, NextStep!, participants).FixCode(Members);
     }
 
@@ -122,8 +122,8 @@ public sealed class JobHistory
     /// <inheritdoc cref="RoundTask.Encoding" path="/exception"/>
     public SumShape Describe(RoundTask round)
     {
-        if (_described is { } known && ReferenceEquals(known.Round, round))
-            return known.Shape;
+        if (_described is { } cached && ReferenceEquals(cached.Round, round))
+            return cached.Shape;
         var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Run.Limits.Revision);
         round.Encoding.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Participants.Length);
@@ -144,7 +144,7 @@ public sealed class JobHistory
         new CanonicalWriter("FA/history/v1").Digest(link).Digest(sum.Offer.Hash).Hospitals(sum.ListHospitals()).Seal();
 
     /// <summary>The history after the next round. Null if no honest hospitals can have sent these words.</summary>
-    /// <param name="words">The open sum, after its tag has passed. The history does not keep these bytes.</param>
+    /// <param name="words">The decrypted sum, with its tag verified. The history does not keep these bytes.</param>
     /// <param name="buffers">Has the memory for the next model; null for new memory.</param>
     public JobHistory? Update(SealedSum sum, ReadOnlyMemory<byte> words, JobBuffers? buffers = null)
     {

@@ -8,8 +8,9 @@ using FedActors.Protocol.Text;
 namespace FedActors.Core.Studies;
 
 /// <summary>
-/// The access level of a study, and the features that cause it. No rule makes many exact answers safe. So a study says
-/// whom it trusts, and a hospital's policy names the highest level that it allows. See docs/disclosure.md.
+/// The access level of a study, and the features that cause it. No disclosure rule can make many exact results safe.
+/// So each study has a level that states the trust it needs, and a hospital's policy names the highest level that it
+/// allows. See docs/disclosure.md.
 /// </summary>
 /// <param name="Needs">In the order of <see cref="AccessFeature"/>.</param>
 public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
@@ -22,17 +23,19 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
 
     public AccessLevel Level => Needs.Select(need => need.Level).DefaultIfEmpty(AccessLevel.Private).Max();
 
-    /// <summary>Derives the level. Researchers, simulations, approval pages and the hospital's judge all ask here.
+    /// <summary>
+    /// Derives the access level. The client, simulations, approval pages and the hospital's authorizer all use this
+    /// method.
     /// </summary>
     /// <param name="jobs">The planned jobs, and any others that count: those that have run, or shall run.</param>
-    /// <param name="minCount">The <c>minimum-count</c> of the hospital's policy.</param>
-    public static StudyAccess Derive(StudyPlan study, IEnumerable<StudyJob> jobs, long minCount) =>
-        Derive(jobs, explores: study.Explore.Jobs > 0, study.MinimumCount, minCount);
+    /// <param name="policyMinCount">The <c>minimum-count</c> of the hospital's policy.</param>
+    public static StudyAccess Derive(StudyPlan study, IEnumerable<StudyJob> jobs, long policyMinCount) =>
+        Derive(jobs, explores: study.Explore.Jobs > 0, study.MinimumCount, policyMinCount);
 
     /// <summary>The level of a study that plans only this job.</summary>
     /// <param name="hospitals">Sorted.</param>
-    public static StudyAccess Derive(AnalysisRun job, ImmutableArray<HospitalId> hospitals, long minCount) =>
-        Derive([StudyJob.Of(job, hospitals)], explores: false, job.Job.MinimumCount, minCount);
+    public static StudyAccess Derive(AnalysisRun job, ImmutableArray<HospitalId> hospitals, long policyMinCount) =>
+        Derive([StudyJob.Of(job, hospitals)], explores: false, job.Job.MinimumCount, policyMinCount);
 
     public bool Has(AccessFeature feature) => Needs.Any(need => need.Feature == feature);
 
@@ -40,11 +43,11 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
     /// </summary>
     public Fault? Check(AccessLevel maximum)
     {
-        var beyond = Needs.Where(need => need.Level > maximum).ToList();
-        if (beyond.Count == 0)
+        var excessNeeds = Needs.Where(need => need.Level > maximum).ToList();
+        if (excessNeeds.Count == 0)
             return null;
-        var reasons = beyond.GroupBy(need => need.Level).Select(same => Explain(same.Key, same));
-        var remedies = beyond.Select(need => need.Remedy).Append("Or ask the data officer to raise the policy.");
+        var reasons = excessNeeds.GroupBy(need => need.Level).Select(group => Explain(group.Key, group));
+        var remedies = excessNeeds.Select(need => need.Remedy).Append("Or ask the data officer to raise the policy.");
         return new Fault(StudyFaults.AccessAbovePolicy,
             $"The policy has maximum-access = {EnumText.Of(maximum)}. {string.Join(' ', reasons)}", "",
             string.Join(' ', remedies));
@@ -69,10 +72,10 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
         return $"The access level is {EnumText.Of(Level)}, because of {Join(causes)}.";
     }
 
-    private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int minimumCount, long minCount)
+    private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int studyMinCount, long policyMinCount)
     {
-        var exact = jobs.Where(job => !job.HasNoise).ToList();
-        var hasLowCount = explores && minimumCount < minCount;
+        var nonPrivateJobs = jobs.Where(job => !job.HasNoise).ToList();
+        var hasLowCount = explores && studyMinCount < policyMinCount;
         AccessRequirement?[] needs =
         [
             Find(AccessFeature.ExactJob, _ => true),
@@ -80,15 +83,15 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
             Find(AccessFeature.TrainingWithoutNoise, job => job.CanHoldRows),
             Find(AccessFeature.Script, job => job.RunsScript),
             Find(AccessFeature.MissingHospitals, job => !job.NeedsAll),
-            Find(AccessFeature.LowMinimumCount, job => job.MinimumCount < minCount, isInStudy: hasLowCount),
+            Find(AccessFeature.LowMinimumCount, job => job.MinimumCount < policyMinCount, isInStudy: hasLowCount),
         ];
         return new StudyAccess([.. needs.OfType<AccessRequirement>()]);
 
-        AccessRequirement? Find(AccessFeature feature, Func<StudyJob, bool> hasIt, bool isInStudy = false)
+        AccessRequirement? Find(AccessFeature feature, Func<StudyJob, bool> hasFeature, bool isInStudy = false)
         {
             if (isInStudy)
                 return new AccessRequirement(feature, Jobs: []);
-            var names = exact.Where(hasIt).Select(job => job.ShortName).Distinct().ToImmutableArray();
+            var names = nonPrivateJobs.Where(hasFeature).Select(job => job.ShortName).Distinct().ToImmutableArray();
             return names.IsEmpty ? null : new AccessRequirement(feature, names);
         }
     }

@@ -23,10 +23,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
     // A hospital judges each job by all earlier jobs of its study. This holds 16 full studies, in a few megabytes.
     private const int MaxJobs = 16 * StudyRules.MaxJobs;
 
-    // A costly analysis counts as several, so that many of them cannot fill the memory. This is for a whole limit.
+    // The cache weight of an analysis that uses the entire parsing limit. Costly analyses weigh more, so that they
+    // cannot fill the memory.
     private const int RunsPerLimit = MaxRuns / 2;
 
-    private readonly LruCache<Digest, CachedRun> _runs = new(MaxRuns, kept => kept.Weight);
+    private readonly LruCache<Digest, CachedRun> _runs = new(MaxRuns, cached => cached.Weight);
     private readonly LruCache<(Digest Study, Digest Job), StudyJob> _jobs = new(MaxJobs);
     private readonly LruCache<Digest, PlannedJobs> _planned = new(MaxStudies);
 
@@ -51,12 +52,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
             .Aggregate(filter, (soFar, job) => soFar?.Admit(job.Terms, budget));
     }
 
-    /// <summary>What these jobs with differential privacy cost together, for people. One job shows its own
-    /// cost.</summary>
+    /// <summary>
+    /// The composed epsilon of these jobs with differential privacy, for display. A single job shows its declared cost.
+    /// </summary>
     public static double MeasureEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
     {
-        var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.Whole));
-        return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : all.Spent(delta).Epsilon;
+        var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.Whole));
+        return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : accountant.Spent(delta).Epsilon;
     }
 
     /// <summary>FA-8105 if the job does not stay within this version of its study; else null.</summary>
@@ -108,10 +110,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <exception cref="FaultException">The job has faults. FA-8105, FA-8109: it exceeds the study.</exception>
     public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
     {
-        var all = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
-        Func<AnalysisRun> open = () => _runs.GetOrAdd(all, () => Open(job, where)).Run;
+        var cacheKey = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
+        Func<AnalysisRun> open = () => _runs.GetOrAdd(cacheKey, () => Open(job, where)).Run;
         // The cache holds no job's text. The caller has it anyway.
-        var facts = _jobs.GetOrAdd((study.Hash, all), () => Read(study.Plan, job, open, where) with { OpenRun = null });
+        var facts =
+            _jobs.GetOrAdd((study.Hash, cacheKey), () => Read(study.Plan, job, open, where) with { OpenRun = null });
         return facts with { OpenRun = open };
     }
 
@@ -183,8 +186,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
         }
         catch (FaultException e)
         {
-            var placed = e.Faults.Select(fault => fault with { Where = $"{where}: {fault.Where}" });
-            throw new FaultException(placed);
+            var locatedFaults = e.Faults.Select(fault => fault with { Where = $"{where}: {fault.Where}" });
+            throw new FaultException(locatedFaults);
         }
         // A stranger wrote the settings. They can cause any exception, and must not stop the node's other jobs.
         catch (Exception e) when (e is not OutOfMemoryException)

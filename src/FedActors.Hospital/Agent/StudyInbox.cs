@@ -38,7 +38,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The reply to a question; null if it needs none.</summary>
     public IWireMessage? Receive(StudyProtocol.IStudyQuestion question) => question switch
     {
-        AnswersRequested wanted => new Answered(site.Hospital, wanted.Number, [.. Judge(wanted.Requests)]),
+        AnswersRequested request => new Answered(site.Hospital, request.Number, [.. Judge(request.Requests)]),
         StudyRelayed { Study: var study } =>
             Sign(Keep(
                 study.Hash, $"study {study.Plan.Name} by {study.Author}", studyLog => AdmitStudy(studyLog, study))),
@@ -48,8 +48,9 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         _ => null,
     };
 
-    // Two jobs can each fit the rest of a budget or an allowance. All hospitals keep it for the earlier one. Otherwise
-    // each job could get it at some hospitals, and neither would run.
+    // Judges the requests in order, against a projected log in which each earlier approved job has begun. Two jobs can
+    // each fit the remaining budget or allowance, so all hospitals reserve it for the earlier job. Otherwise each job
+    // could win at some hospitals, and neither would run.
     private IEnumerable<RequestVerdict> Judge(ImmutableArray<Digest> requests)
     {
         _throttle.BeginTurn();
@@ -57,14 +58,14 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var facts = site.GatherFacts();
         var studyLog = _studies.StudyLog.Read();
         var authorizer = new JobAuthorizer(_studies.Reader, studyLog, facts);
-        var ifAllBegin = studyLog;
+        var projectedLog = studyLog;
         foreach (var request in requests.Distinct())
         {
             var answer = authorizer.Judge(request);
             if (answer.Verdict == Verdict.Approved && studyLog.FindJob(request) is { Begun: null } job)
             {
-                if (new JobAuthorizer(_studies.Reader, ifAllBegin, facts).Judge(request).Verdict == Verdict.Approved)
-                    ifAllBegin = ifAllBegin.Apply(authorizer.Begin(job, plan: default));
+                if (new JobAuthorizer(_studies.Reader, projectedLog, facts).Judge(request).Verdict == Verdict.Approved)
+                    projectedLog = projectedLog.Apply(authorizer.Begin(job, plan: default));
                 else
                     answer = new RequestVerdict(request, Verdict.Pending,
                         "The rest of the study's budget or allowance is kept for an earlier job.",
@@ -148,8 +149,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         try
         {
-            // Reading a long text is slow, and a withdrawal must not wait for it.
-            // The reader remembers what it has read.
+            // Validate once before taking the log's write lock, because parsing is slow and must not delay a
+            // withdrawal. The reader caches its result, so the second validation is fast.
             if (admit(_studies.StudyLog.Read()) is null)
                 return null;
             StudyEvent? written = null;
@@ -175,9 +176,9 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var study = _studies.StudyLog.Read().FindStudy(name)!;
         var limits = site.GatherFacts().Limits;
         if (!signed.Plan.IsRetracted
-            && limits?.CheckAccess(signed.Plan, study.ListCounted(signed, _studies.Reader)) is { } beyond)
+            && limits?.CheckAccess(signed.Plan, study.ListCounted(signed, _studies.Reader)) is { } accessFault)
             log(new Effect.Log(Severity.Warning, "Version {Version} of study {Study} cannot be approved: {Fault}",
-                [signed.Plan.Version, name, beyond.What]));
+                [signed.Plan.Version, name, accessFault.What]));
         else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
             log(new Effect.Log(Severity.Warning,
                 LogEvents.Approval + " Study {Study} of {Person} waits for the data officer. Run "
@@ -210,15 +211,15 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (!study.HasValidSignature(facts.Roster))
             throw FindSignatureFault();
         if (StudyRules.CheckCase(
-            study.Plan.Name, studyLog.Studies.Select(one => one.Plan.Name), "study.name") is { } twin)
-            throw new FaultException(twin);
-        var known = studyLog.FindStudy(study.Plan.Name);
-        if (known is null && !study.Plan.Hospitals.Contains(site.Hospital))
+            study.Plan.Name, studyLog.Studies.Select(one => one.Plan.Name), "study.name") is { } caseConflict)
+            throw new FaultException(caseConflict);
+        var existing = studyLog.FindStudy(study.Plan.Name);
+        if (existing is null && !study.Plan.Hospitals.Contains(site.Hospital))
             throw Refuse(JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
-        if (known is not null
-            && StudyVersions.Check([.. known.Versions.Select(one => one.Study)], study, facts.Now) is { } mismatch)
+        if (existing is not null
+            && StudyVersions.Check([.. existing.Versions.Select(one => one.Study)], study, facts.Now) is { } mismatch)
             throw new FaultException(mismatch);
-        if (known is null || !study.Plan.IsRetracted)
+        if (existing is null || !study.Plan.IsRetracted)
             RequireCapacity(studyLog, study.Author);
         // Reading costs the most, so it comes last.
         var cost = _throttle.Admit(studyLog, study);
@@ -230,9 +231,9 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private StudyEvent.JobReceived? AdmitJob(StudyLog studyLog, SignedJob job)
     {
         var facts = site.GatherFacts();
-        var known = studyLog.FindJob(job.Hash);
+        var existing = studyLog.FindJob(job.Hash);
         // The answer about the study tells the hub enough.
-        if (studyLog.FindStudy(job.Study) is not { } study || known?.Signed.HasValidSignature(facts.Roster) == true)
+        if (studyLog.FindStudy(job.Study) is not { } study || existing?.Signed.HasValidSignature(facts.Roster) == true)
             return null;
         if (!job.HasValidSignature(facts.Roster))
             throw FindSignatureFault();
@@ -244,16 +245,16 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var cost = _throttle.Admit(studyLog, version, job);
         var name = _studies.Reader.ReadJob(version, job.Job, "job").Job.Name;
         // A job must not take a reserved name by naming an older version.
-        if (known is null && study.Newest.Plan.CheckName(job.Job) is { } reserved)
+        if (existing is null && study.Newest.Plan.CheckName(job.Job) is { } reserved)
             throw new FaultException(reserved);
-        if (known is null && studyLog.FindJob(name) is not null)
+        if (existing is null && studyLog.FindJob(name) is not null)
             throw Refuse(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
                 "Give the job another name.");
-        if (StudyRules.CheckCase(name, study.Jobs.Select(one => one.Name), "job.name") is { } twin)
-            throw new FaultException(twin);
+        if (StudyRules.CheckCase(name, study.Jobs.Select(one => one.Name), "job.name") is { } caseConflict)
+            throw new FaultException(caseConflict);
         if (!study.WasApproved)
             RequireCapacity(studyLog, study.Signed.Author);
-        if (known is null && study.Jobs.Count >= StudyRules.MaxJobs)
+        if (existing is null && study.Jobs.Count >= StudyRules.MaxJobs)
             throw Refuse(
                 JobFaults.JobBeyondStudy, $"The study has {StudyRules.MaxJobs} jobs already.", "Propose a new study.");
         return new StudyEvent.JobReceived(facts.Now, name, job) { Cost = cost };

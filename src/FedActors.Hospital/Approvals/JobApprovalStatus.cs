@@ -35,8 +35,9 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
         {
             var others = entry.Signed.Snapshots.Where(one => one.Hospital != study.Hospital)
                 .DistinctBy(one => one.Hospital);
-            var proven = others.Where(one => roster is not null && one.HasValidSignature(roster, Version));
-            return proven.Select(one => one.Name.Number).Append(study.Snapshot.Number).Sum(number => number - 1L);
+            var verifiedSnapshots = others.Where(one => roster is not null && one.HasValidSignature(roster, Version));
+            return verifiedSnapshots.Select(one => one.Name.Number).Append(study.Snapshot.Number)
+                .Sum(number => number - 1L);
         }
     }
 
@@ -75,7 +76,7 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
     /// <summary>Whether the study can pay for the job. The planned jobs keep their share, whether they have run or not.
     /// </summary>
     public bool FitsBudget() =>
-        entry.Begun is not null || !_job.HasNoise || CanPay(study.Signed) && CanPay(study.Newest);
+        entry.Begun is not null || !_job.HasNoise || (CanPay(study.Signed) && CanPay(study.Newest));
 
     // A job that has begun keeps its hospitals when an amendment adds one.
     private Fault? FindExcess(SignedStudy version, bool isApproved = true)
@@ -87,7 +88,8 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
                 "", "Ask one of its people.");
         var hospitals = Version.Plan.Hospitals;
         var needsAll = isApproved && entry.Begun is null;
-        if (hospitals.Except(plan.Hospitals).Any() || needsAll && hospitals.Length < plan.Hospitals.Length)
+        var hasRemovedHospital = hospitals.Except(plan.Hospitals).Any();
+        if (hasRemovedHospital || (needsAll && hospitals.Length < plan.Hospitals.Length))
             return new Fault(JobFaults.JobBeyondStudy,
                 $"Version {plan.Version} of the study has other hospitals than the job, which needs a new name.", "",
                 "Submit it when the officers have approved the newest version.");
@@ -115,7 +117,8 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
             : $"The job needs a decision or an amendment. The study has used the {plan.Explore.Jobs} jobs of explore.";
     }
 
-    // The budget does not bound a search by the duration or the failure of jobs, because a job can cost almost nothing.
+    // Limits the number of unplanned jobs. The privacy budget alone does not bound leakage through a job's duration or
+    // failure, because a job can cost almost no budget.
     private string? CheckUnplannedJobs(StudyPlan plan)
     {
         var used = study.CountUnplanned();
@@ -148,11 +151,11 @@ internal sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, Jo
     // A planned job runs once on the same data. A renewal or another set of hospitals gives it other data.
     private bool IsPlannedIn(SignedStudy version)
     {
-        var first = entry.Signed.Job.FirstRun.Hash;
-        if (!ListPlanned(version).Any(planned => planned.Hash == first && (_job.NeedsAll || !planned.NeedsAll)))
+        var firstRunHash = entry.Signed.Job.FirstRun.Hash;
+        if (!ListPlanned(version).Any(planned => planned.Hash == firstRunHash && (_job.NeedsAll || !planned.NeedsAll)))
             return false;
         var runs = study.Jobs.Where(other => other != entry && other.Begun is { IsPlanned: true })
-            .Where(other => other.Signed.Job.FirstRun.Hash == first && HasSameHospitals(other)).ToList();
+            .Where(other => other.Signed.Job.FirstRun.Hash == firstRunHash && HasSameHospitals(other)).ToList();
         if (entry.Begun is { } begun)
             return begun.IsPlanned;
         // A partner can sign any number of renewals, and each repeat would show the job's duration again.

@@ -9,10 +9,10 @@ using static FedActors.Protocol.Messages.StudyProtocol;
 namespace FedActors.Hospital.Approvals;
 
 /// <summary>
-/// Decides whether a hospital answers a job: invariant 10. A researcher who is a member now has signed the job. The job
-/// lies within a study that the officer has approved. The policy allows the study's access level, with this job. And
-/// <see cref="JobApprovalStatus"/> finds nothing against the job. The judge sees no patient, so its answers may leave
-/// the hospital. The policy and the ledger then check each round as well.
+/// Decides whether a hospital may run a job (invariant 10). A current member must have signed the job, the job must lie
+/// within a study that the data officer has approved, the policy must allow the access level of the study including
+/// this job, and <see cref="JobApprovalStatus"/> must have no objection. This class reads no patient data, so its
+/// verdicts may leave the hospital. The policy and the ledger also check each round later.
 /// </summary>
 public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, HospitalFacts site)
 {
@@ -86,40 +86,40 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         return [.. study.Keys.Where(key => study.Readers.Contains(key.Name)).Select(key => key.Key)];
     }
 
-    // A version beyond the one in force has its own answer.
+    // A version that is newer than the approved version is an amendment, and gets a separate verdict.
     private RequestVerdict JudgeVersion(StudyEntry study, SignedStudy version)
     {
         var answer = JudgeStudy(study);
         answer = answer with { Request = version.Hash, Readers = ListReaders(study) };
         if (answer.Verdict != Verdict.Approved || version.Plan.Version <= study.Plan.Version)
             return answer;
-        var stays = $"Version {study.Plan.Version} stays approved.";
-        if (CheckAccess(study, version) is { } beyond)
+        var approvedVersionNote = $"Version {study.Plan.Version} stays approved.";
+        if (CheckAccess(study, version) is { } accessFault)
             return answer with
             {
                 Verdict = Verdict.Refused,
-                Reason = $"{beyond.What} {stays} {beyond.Fix}",
-                Number = beyond.Number,
+                Reason = $"{accessFault.What} {approvedVersionNote} {accessFault.Fix}",
+                Number = accessFault.Number,
             };
         return study.RefusedAmendment is { Reason: var reason }
             ? answer with
             {
                 Verdict = Verdict.Refused,
-                Reason = $"The data officer has refused the amendment. {stays} {reason}",
+                Reason = $"The data officer has refused the amendment. {approvedVersionNote} {reason}",
                 Number = StudyFaults.ApprovalRefused,
             }
             : answer with
             {
                 Verdict = Verdict.Pending,
-                Reason = $"The amendment waits for the data officer. {stays}",
+                Reason = $"The amendment waits for the data officer. {approvedVersionNote}",
                 Number = JobFaults.ApprovalPending,
             };
     }
 
-    // A faulty policy file stops every job, but it refuses none: the officer may be raising the level just now.
-    private Fault? CheckAccess(StudyEntry study, SignedStudy version, params IEnumerable<StudyJob> more) =>
+    // With a faulty policy file, jobs wait and are not refused: the officer may be editing the access level.
+    private Fault? CheckAccess(StudyEntry study, SignedStudy version, params IEnumerable<StudyJob> extraJobs) =>
         site.PolicyFault is null
-            ? site.Limits?.CheckAccess(version.Plan, study.ListCounted(version, reader).Concat(more))
+            ? site.Limits?.CheckAccess(version.Plan, study.ListCounted(version, reader).Concat(extraJobs))
             : null;
 
     private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
@@ -128,8 +128,9 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     {
         var hash = study.Signed.Hash;
         var verdict = study.FindVerdict(site.Now);
-        if (verdict is Verdict.Approved or Verdict.Pending && CheckAccess(study, study.Signed) is { } beyond)
-            return new RequestVerdict(hash, Verdict.Refused, $"{beyond.What} {beyond.Fix}", beyond.Number);
+        if (verdict is Verdict.Approved or Verdict.Pending && CheckAccess(study, study.Signed) is { } accessFault)
+            return new RequestVerdict(
+                hash, Verdict.Refused, $"{accessFault.What} {accessFault.Fix}", accessFault.Number);
         var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
         return verdict switch
         {
@@ -185,7 +186,9 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         : Wait(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
 
     private RequestVerdict? JudgeRevision(JobEntry job) =>
-        Read(job).Run.CheckRevision() is { } other ? Refuse(job, other.Number, $"{other.What} {other.Fix}") : null;
+        Read(job).Run.CheckRevision() is { } revisionFault
+            ? Refuse(job, revisionFault.Number, $"{revisionFault.What} {revisionFault.Fix}")
+            : null;
 
     // The hub schedules by the outline, and shows it to operators.
     private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == Read(job).Run.Outline
@@ -218,7 +221,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         if (site.Scope is not null && site.Scope != studyLog.Scope?.Scope)
             return Wait(job, HospitalFaults.ScopeChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
-        // All jobs get the same words. The cause stays at the hospital.
+        // Every job gets the same message, so the cause of the incident does not leave the hospital.
         if (!studyLog.Incidents.Stopping.IsEmpty)
             return Wait(job, HospitalFaults.IncidentOpen,
                 "This hospital has stopped its jobs with noise until its data officer has seen an incident.");
@@ -229,8 +232,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     }
 
     private RequestVerdict? JudgeAccess(JobEntry job, StudyEntry study) =>
-        CheckAccess(study, study.Signed, Read(job)) is { } beyond
-            ? Refuse(job, beyond.Number, $"{beyond.What} {beyond.Fix}")
+        CheckAccess(study, study.Signed, Read(job)) is { } accessFault
+            ? Refuse(job, accessFault.Number, $"{accessFault.What} {accessFault.Fix}")
             : null;
 
     private RequestVerdict? JudgeStatus(JobEntry job, StudyEntry study)

@@ -41,7 +41,9 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// <summary>The snapshots that are not deleted yet. Jobs use only that of <see cref="Approval"/>.</summary>
     public ImmutableHashSet<Digest> Snapshots { get; init; } = [];
 
-    /// <summary>Whether a backup has brought the study back. Nobody here knows which of its jobs have run since.
+    /// <summary>
+    /// Whether the study was restored from a backup. The hospital then cannot know which jobs have run since the
+    /// backup.
     /// </summary>
     public bool IsRestored { get; private init; }
 
@@ -81,7 +83,9 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// waits while there is such a key, but it keeps its snapshot.</summary>
     public ImmutableArray<MemberKey> ListNewKeys(Roster roster) => [.. MemberKey.List(Plan, roster).Except(Keys)];
 
-    /// <summary>What the decisions and the date say. See also <see cref="ListNewKeys"/> and <see cref="Amendment"/>.
+    /// <summary>
+    /// The verdict that follows from the decisions and the end date alone. It ignores <see cref="ListNewKeys"/> and
+    /// <see cref="Amendment"/>.
     /// </summary>
     public Verdict FindVerdict(DateTimeOffset now)
     {
@@ -182,9 +186,10 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         var keys = Keys.UnionBy(received.Keys, key => key.Name);
         var next = this with { Versions = Versions.Add(received), Keys = [.. keys] };
 
-        // A changed study deserves a new look. A hospital that returns to a study needs a new snapshot.
+        // A new version voids the last decision in two cases. A refused study may be reviewed again. And a hospital
+        // that is removed loses its approval, so that it needs a new snapshot if it returns.
         var wasRefused = !WasApproved && Decisions.LastOrDefault() is StudyEvent.StudyRefused;
-        if (wasRefused || next.IsLeftOut && Approval is not null)
+        if (wasRefused || (next.IsLeftOut && Approval is not null))
             next = next with { Decisions = Decisions.Add(received) };
         return next.Advance();
     }
@@ -254,10 +259,11 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
 
     // Puts the newest version in force, unless it needs a decision. After a restore or a withdrawal, an approval must
     // not bring in a version that the officer has refused.
-    private StudyEntry Advance() =>
-        Approval is null && RefusedAmendment is null || NeedsNoDecision(Newest.Plan)
-            ? this with { Signed = Newest }
-            : this;
+    private StudyEntry Advance()
+    {
+        var isUndecided = Approval is null && RefusedAmendment is null;
+        return isUndecided || NeedsNoDecision(Newest.Plan) ? this with { Signed = Newest } : this;
+    }
 
     private bool NeedsNoDecision(StudyPlan next) => next.IsRetracted || StudyVersions.IsNarrower(next, Plan);
 }

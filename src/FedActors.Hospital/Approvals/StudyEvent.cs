@@ -15,8 +15,10 @@ public abstract record StudyEvent(DateTimeOffset At)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Account { get; init; }
 
-    /// <summary>Whether the witnesses may learn that the study log has grown. They must not learn at which hospital a
-    /// manipulated fit has tripped.</summary>
+    /// <summary>
+    /// Whether this entry may be announced to the hub and the other hospitals. A manipulated fit is not announced,
+    /// because they must not learn which hospital has detected it.
+    /// </summary>
     public bool IsWitnessed() => this is not ReadingFailed { Kind: DataAccessFailure.SteeredFit };
 
     /// <summary>A study or its next version has arrived, and the researcher's signature is checked.</summary>
@@ -26,7 +28,7 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>The keys of the study's people and hospitals at this time.</summary>
         public ImmutableArray<MemberKey> Keys { get; init; } = [];
 
-        /// <summary>The share of the <see cref="ParsingLimit"/> that the request has needed.</summary>
+        /// <summary>The proportion of the <see cref="ParsingLimit"/> that the request has needed.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public double Cost { get; init; }
     }

@@ -72,16 +72,15 @@ public sealed record StudyLog
             $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/backup.md.");
     }
 
-    /// <summary>FA-8140 while a study waits for the officer because of an old copy of the disk; else null.</summary>
+    /// <summary>
+    /// FA-8140 while a study waits for the officer because the node's disk was rolled back; else null.
+    /// </summary>
     public Fault? FindOldCopy(DateTimeOffset now)
     {
         if (Restore is not { Loss: { } loss })
             return null;
-        // A study that is newer than the copy arrives again, and looks new.
-        var waiting = Studies.Where(study => study.FindVerdict(now) == Verdict.Pending).Where(study =>
-            Decisions == loss.Decisions || loss.HadLeft(study) && study.Decisions.IsEmpty
-            || study.Decisions.LastOrDefault() is StudyEvent.Restored);
-        return waiting.Any() ? DescribeOldCopy(loss) : null;
+        var pendingStudies = Studies.Where(study => study.FindVerdict(now) == Verdict.Pending);
+        return pendingStudies.Any(study => IsPendingDueToRollback(study, loss)) ? DescribeOldCopy(loss) : null;
     }
 
     /// <summary>FA-8140 for this loss.</summary>
@@ -102,8 +101,10 @@ public sealed record StudyLog
     public bool Excuses(RecordHead head) =>
         Restores.Exists(restore => head.Generation < restore.Generation && restore.Loss?.Covers(head) != false);
 
-    /// <summary>The generation of the next restore. It follows the clock, because a backup does not know the later
-    /// restores. A wrong clock costs at most one further restore.</summary>
+    /// <summary>
+    /// Chooses the generation number of the next restore. The number is based on the clock, because a backup does not
+    /// contain later restores. A wrong clock causes at most one further restore.
+    /// </summary>
     /// <param name="lost">The highest generation that a witness has shown.</param>
     public long ChooseGeneration(DateTimeOffset now, long lost = 0) =>
         Math.Max(now.ToUnixTimeMilliseconds(), Math.Max(lost, Restore?.Generation ?? 0) + 1);
@@ -123,6 +124,14 @@ public sealed record StudyLog
         return DecisionLogEntry.Find(@event, this) is { Officer.Length: > 0 }
             ? next with { Decisions = Decisions + 1 }
             : next;
+    }
+
+    // A study that was proposed after the disk copy was made arrives again, and looks like a new study.
+    private bool IsPendingDueToRollback(StudyEntry study, RollbackLoss loss)
+    {
+        var hasNoDecisionSinceRollback = Decisions == loss.Decisions;
+        var hasLostRefusal = loss.HadLeft(study) && study.Decisions.IsEmpty;
+        return hasNoDecisionSinceRollback || hasLostRefusal || study.Decisions.LastOrDefault() is StudyEvent.Restored;
     }
 
     private StudyLog Follow(StudyEvent @event) => @event switch
@@ -154,7 +163,7 @@ public sealed record StudyLog
         StudyEvent.ReadingFailed e => this with { Incidents = Incidents.Add(e) },
         StudyEvent.IncidentAcknowledged e when Incidents.Find(e.Incident) is { } incident =>
             this with { Incidents = Incidents.Acknowledge(incident, e) },
-        // The ledger of other patients owes nothing to a backup.
+        // A new privacy scope covers other patients, so its ledger needs no reconciliation after the restore.
         StudyEvent.ScopeRecorded e when Restore is not null && e.Officer.Length > 0 =>
             this with { Scope = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
         StudyEvent.ScopeRecorded e => this with { Scope = e },

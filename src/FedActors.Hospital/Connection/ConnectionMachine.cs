@@ -13,9 +13,9 @@ using FedActors.Runtime.Transport;
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// A hospital's end of the <see cref="SessionProtocol"/>. It always asks, because the hub cannot connect to a hospital.
-/// It decides which node it accepts as its hub, when it asks again, and when it begins a new session. It gives the
-/// hub's messages to an inbox, and sends the inbox's answers.
+/// The hospital's end of the <see cref="SessionProtocol"/>. The hub cannot connect to a hospital, so the hospital posts
+/// its messages and long-polls for the hub's. This machine authenticates the hub, retries with backoff, and begins new
+/// sessions. It passes the hub's messages to an inbox actor, and sends that actor's answers.
 /// </summary>
 /// <param name="roster">Returns the current list of members.</param>
 /// <param name="checkExpiry">Returns a fault if the members file has expired.</param>
@@ -33,7 +33,7 @@ internal sealed class ConnectionMachine(
 
     /// <summary>Host → machine. A question has ended.</summary>
     /// <param name="Reply">The hub's message, or a <see cref="NoAnswer"/>.</param>
-    /// <param name="Uptime">The time of a clock that nobody can set.</param>
+    /// <param name="Uptime">The reading of a monotonic clock.</param>
     public sealed record HubAnswered(SessionProtocol.ISessionQuestion Question, object Reply, TimeSpan Uptime);
 
     /// <summary>Why a question has no answer.</summary>
@@ -82,15 +82,15 @@ internal sealed class ConnectionMachine(
     // An upload must not wait a round trip until the hub has confirmed a report, or the head of a record.
     private const int MaxOpenPosts = 3;
 
-    // How long the hub may wait for a message before it answers. Proxies cut connections that are silent for longer.
-    // So each cut halves the time, and each answer adds the shortest time.
+    // Bounds for the long poll. Proxies close connections that are silent for too long. So each closed connection
+    // halves the wait, and each answer lengthens it by the minimum.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(2);
 
-    // A directory locks an account after a few wrong logins.
+    // Retry a failed proxy login slowly, because a directory service locks an account after a few failures.
     private static readonly TimeSpan FirstLoginPause = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxLoginPause = TimeSpan.FromMinutes(10);
 
@@ -238,8 +238,8 @@ internal sealed class ConnectionMachine(
                 else
                     Attach(challenge);
                 break;
-            case (SessionProtocol.Posted post, SessionProtocol.Acknowledged heard):
-                OnHeard(post, heard);
+            case (SessionProtocol.Posted post, SessionProtocol.Acknowledged acknowledgement):
+                OnHeard(post, acknowledgement);
                 break;
             case (SessionProtocol.MailRequested, SessionProtocol.Mail mail):
                 OnMail(mail, answered.Uptime);
@@ -260,10 +260,10 @@ internal sealed class ConnectionMachine(
         }
     }
 
-    private void OnHeard(SessionProtocol.Posted post, SessionProtocol.Acknowledged heard)
+    private void OnHeard(SessionProtocol.Posted post, SessionProtocol.Acknowledged acknowledgement)
     {
         Close(post);
-        _outbox.Heard(heard.Number);
+        _outbox.Heard(acknowledgement.Number);
         Post();
         if (_wanted is null)
         {
@@ -318,8 +318,8 @@ internal sealed class ConnectionMachine(
 
     private void Reconnect()
     {
-        if (_losses.Add(hospital, Now) is { } twins)
-            Effects.Warn("{Fault}", twins);
+        if (_losses.Add(hospital, Now) is { } duplicateNodeFault)
+            Effects.Warn("{Fault}", duplicateNodeFault);
         if (_losses.AreFrequent)
         {
             _pause = MaxPause;
@@ -342,7 +342,8 @@ internal sealed class ConnectionMachine(
         _pause = 2 * pause;
     }
 
-    // The hospital keeps trying. The log has one line until the trouble changes. FA-7101 has many causes.
+    // Logs a fault only if it differs from the last logged fault. FA-7101 has many causes, so it is logged again if its
+    // advice has changed and the log interval has passed.
     private void Log(Fault fault)
     {
         if (_logged is var (last, at) && last.Number == fault.Number
@@ -405,33 +406,33 @@ internal sealed class ConnectionMachine(
         Effects.Add(new StartHubInbox(Inbox));
     }
 
-    // Each post repeats all unconfirmed pieces, so one may overtake another.
+    // Each post repeats all unacknowledged envelopes, so posts may arrive in any order.
     private void Post()
     {
         var isConnected = _wanted is not null && _logged is null;
         if (_posts.Count >= (isConnected ? MaxOpenPosts : 1))
             return;
-        if (_outbox.Batch() is not [.., var newest] pieces)
+        if (_outbox.Batch() is not [.., var newest] envelopes)
             return;
         if (_posts.Exists(open => open.Messages[^1].Number >= newest.Number))
             return;
-        _posts.Add(new SessionProtocol.Posted(hospital, pieces));
+        _posts.Add(new SessionProtocol.Posted(hospital, envelopes));
         Ask(_posts[^1]);
     }
 
     private void AskForMail()
     {
-        var wanted = new SessionProtocol.MailRequested(hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
+        var poll = new SessionProtocol.MailRequested(hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
         {
             Version = SoftwareVersion.Text,
         };
-        Ask(_wanted = wanted with { Signature = key.Sign(wanted.Statement()) });
+        Ask(_wanted = poll with { Signature = key.Sign(poll.Statement()) });
     }
 
     /// <summary>False if only a new session can help.</summary>
-    private bool Take(SessionProtocol.Envelope piece)
+    private bool Take(SessionProtocol.Envelope envelope)
     {
-        switch (_outbox.End!.Open(piece))
+        switch (_outbox.End!.Open(envelope))
         {
             case SessionStep.Whole whole:
                 if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))

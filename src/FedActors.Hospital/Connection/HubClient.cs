@@ -27,7 +27,7 @@ public sealed class HubClient : IHubClient
     // An honest answer holds one batch of about 100 kB.
     private const int MaxAnswerLength = 1 << 20;
 
-    // From one piece of a file to the next.
+    // The longest wait between two chunks of a file.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
@@ -52,7 +52,7 @@ public sealed class HubClient : IHubClient
         _clock = clock;
         Leader = new LeaderLocator(() => hubs, ProbeAsync, clock) { AlwaysProbes = isMember };
         _proxy = new HubProxy(proxy);
-        var own = new LocalCertificate(identity);
+        var localCertificate = new LocalCertificate(identity);
         _admission = new PeerAuthorization(identity, member => member.Role == Role.Hub, clock);
         _open = () => new HttpClient(new SocketsHttpHandler
         {
@@ -69,8 +69,8 @@ public sealed class HubClient : IHubClient
             {
                 AllowTlsResume = false,
                 CertificateChainPolicy = Certificates.PolicyOf(identity.Members.Root),
-                LocalCertificateSelectionCallback = (_, _, _, _, _) => own.Newest.TargetCertificate,
-                RemoteCertificateValidationCallback = (_, shown, _, _) => IsHub(shown as X509Certificate2),
+                LocalCertificateSelectionCallback = (_, _, _, _, _) => localCertificate.Newest.TargetCertificate,
+                RemoteCertificateValidationCallback = (_, certificate, _, _) => IsHub(certificate as X509Certificate2),
             },
         })
         { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
@@ -86,7 +86,8 @@ public sealed class HubClient : IHubClient
         {
             lock (_gate)
             {
-                if (_admission.Identity.Roster.Coordinator is var key && !key.Equals(_http.HubKey))
+                var key = _admission.Identity.Roster.Coordinator;
+                if (!key.Equals(_http.HubKey))
                 {
                     _http.Client.Dispose();
                     _http = (_open(), key);
@@ -117,22 +118,20 @@ public sealed class HubClient : IHubClient
         return true;
     }, cancellationToken);
 
-    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken cancellationToken)
+    public Task SendAsync(
+        Digest name, long total, Func<long, ByteString> getChunkAt, CancellationToken cancellationToken)
     {
         var next = 0L;
         return RepeatAsync(() => next, async call =>
         {
             using var request = RequestTo(call.Address, HttpMethod.Put, $"files/{name}?from={next}");
-            request.Content = new Pieces(next, total, pieceAt, call);
+            request.Content = new ChunkedContent(next, total, getChunkAt, call);
             // After an interruption, only the hub knows where to continue. Ask before sending anything.
             request.Headers.ExpectContinue = total - next > PieceBytes;
             using var response = await SendAsync(call.Address, request, call.Token);
             if (response.StatusCode != HttpStatusCode.Conflict)
                 return true;
-            next = response.Headers.TryGetValues(HubHeaders.NextByte, out var due)
-                && long.TryParse(due.Single(), out var byHub) && byHub >= 0 && byHub <= total
-                    ? byHub
-                    : throw Unreadable(call.Address, "The hub does not say which byte it expects.");
+            next = ReadResumeOffset(response, call.Address, total);
             return false;
         }, cancellationToken);
     }
@@ -190,7 +189,7 @@ public sealed class HubClient : IHubClient
         }
     }
 
-    // Every message and every file takes this way. So they all go to the same node.
+    // Sends a request to the current leader. All messages and files pass here, so they reach the same node.
     private async Task<T> CallAsync<T>(
         Func<LeaderCall, Task<T>> request, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -216,10 +215,10 @@ public sealed class HubClient : IHubClient
     // Tries again until the transfer returns true, or until the hub refuses it. Every new try follows a pause, so
     // that no answer of the hub makes the hospital spin.
     private async Task RepeatAsync(
-        Func<long> done, Func<LeaderCall, Task<bool>> transfer, CancellationToken cancellationToken)
+        Func<long> getProgress, Func<LeaderCall, Task<bool>> transfer, CancellationToken cancellationToken)
     {
-        var pause = Pause;
-        var last = -1L;
+        var delay = Pause;
+        var maxProgress = -1L;
         while (true)
         {
             try
@@ -229,12 +228,20 @@ public sealed class HubClient : IHubClient
             }
             catch (HubException e) when (!e.IsFinal)
             {
-                // The connection's messages report the trouble.
+                // Retry silently. The session's regular messages report connection failures.
             }
-            pause = done() > last ? Pause : Min(2 * pause, MaxPause);
-            last = Math.Max(last, done());
-            await Task.Delay(pause, _clock, cancellationToken);
+            delay = getProgress() > maxProgress ? Pause : Min(2 * delay, MaxPause);
+            maxProgress = Math.Max(maxProgress, getProgress());
+            await Task.Delay(delay, _clock, cancellationToken);
         }
+    }
+
+    private static long ReadResumeOffset(HttpResponseMessage response, HostPort hub, long fileLength)
+    {
+        if (response.Headers.TryGetValues(HubHeaders.NextByte, out var values)
+            && long.TryParse(values.Single(), out var offset) && offset >= 0 && offset <= fileLength)
+            return offset;
+        throw Unreadable(hub, "The hub does not say which byte it expects.");
     }
 
     private async Task<IWireMessage> PostAsync(LeaderCall call, SessionProtocol.ISessionQuestion question)
@@ -280,19 +287,20 @@ public sealed class HubClient : IHubClient
         "A new leader needs a moment. If this does not end, check that this machine reaches each of the hub's "
             + "nodes, and ask the hub's operator."));
 
-    private bool IsHub(X509Certificate2? shown)
+    private bool IsHub(X509Certificate2? certificate)
     {
-        var isHub = _admission.RefusalOf(shown) is null;
-        _stranger = isHub ? null : StrangerWith(shown);
+        var isHub = _admission.RefusalOf(certificate) is null;
+        _stranger = isHub ? null : StrangerWith(certificate);
         return isHub;
     }
 
-    private Fault StrangerWith(X509Certificate2? shown)
+    private Fault StrangerWith(X509Certificate2? certificate)
     {
         var root = _admission.Identity.Members.Root;
         var now = _admission.Clock.GetUtcNow();
         // Another federation can have the same name.
-        if (shown?.Issuer == root.Subject && Certificates.FaultOfMember(shown, root, Certificates.ServerUsage, now, "")
+        if (certificate?.Issuer == root.Subject
+            && Certificates.FaultOfMember(certificate, root, Certificates.ServerUsage, now, "")
             is var fault && fault?.Number != RuntimeFaults.CertificateUntrusted)
             return new Fault(HospitalFaults.HubNotGenuine,
                 $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
@@ -300,7 +308,7 @@ public sealed class HubClient : IHubClient
                     ? fault.Fix
                     : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
         return new Fault(HospitalFaults.HubNotGenuine,
-            $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", "",
+            $"Another server answers in place of the hub: its certificate is from '{certificate?.Issuer}'.", "",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
                 + "The connection needs certificates on both sides, so it cannot pass such a device.");
     }
@@ -322,76 +330,81 @@ public sealed class HubClient : IHubClient
         return failure switch
         {
             HubException known => known,
-            HttpRequestException { InnerException: HubException own } => own,
+            HttpRequestException { InnerException: HubException inner } => inner,
             // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
             HttpRequestException or OperationCanceledException when AddressOfProxyTo(hub) is { Scheme: "https" } =>
-                Problem(RuntimeFaults.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
+                CreateException(
+                    RuntimeFaults.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
                     "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
                     isFinal: true),
             // The exception's message has the proxy's address with its password.
             HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } tunnel =>
                 (int?)tunnel.StatusCode switch
                 {
-                    407 or 401 => Problem(RuntimeFaults.ProxyLoginNeeded,
+                    407 or 401 => CreateException(RuntimeFaults.ProxyLoginNeeded,
                         $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
-                    var status => Problem(RuntimeFaults.HubUnreachable,
+                    var status => CreateException(RuntimeFaults.HubUnreachable,
                         $"The proxy {ProxyTo(hub)} does not connect to the hub."
                             + (status is not null ? $" Its answer has the status {status}." : ""),
                         "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
                         isFinal: status == 403),
                 },
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
-                when _stranger is { } stranger => new HubException(stranger with { Where = $"{hub}" }, cause: failure),
+                when _stranger is { } certificateFault =>
+                    new HubException(certificateFault with { Where = $"{hub}" }, cause: failure),
             HttpRequestException
             {
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
             } http when ProxyTo(hub) is { } proxy =>
-                Problem(RuntimeFaults.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
+                CreateException(
+                    RuntimeFaults.HubUnreachable, $"The proxy {proxy} does not answer: {DescribeCause(http)}.",
                     $"Check {_proxy.Setting}, and that the proxy runs."),
             HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
-                Problem(RuntimeFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
+                CreateException(RuntimeFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
                     "Check the name. If only a proxy can reach the internet, set node.hospital.proxy. " + IfMoved),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
-                Problem(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
+                CreateException(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
                     "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
                         + "is revoked. Ask the federation's office."),
-            HttpRequestException http => Problem(RuntimeFaults.HubUnreachable,
-                $"The hub does not answer: {Cause(http)}.",
+            HttpRequestException http => CreateException(RuntimeFaults.HubUnreachable,
+                $"The hub does not answer: {DescribeCause(http)}.",
                 $"Check that the hub runs, and that {firewall}. {IfMoved}"),
-            OperationCanceledException => Problem(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
+            OperationCanceledException =>
+                CreateException(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
                 $"Check that the hub runs, and that {firewall}. {IfMoved}"),
-            IOException or SerializationException => Problem(RuntimeFaults.HubUnreachable,
-                $"The connection to the hub failed: {Cause(failure)}.", $"Check that {firewall}."),
+            IOException or SerializationException => CreateException(RuntimeFaults.HubUnreachable,
+                $"The connection to the hub failed: {DescribeCause(failure)}.", $"Check that {firewall}."),
             _ => null,
         };
 
-        HubException Problem(FaultNumber number, string what, string fix, bool isFinal = false)
+        HubException CreateException(FaultNumber number, string what, string fix, bool isFinal = false)
         {
-            if (ProxyTo(hub) is { } via && !what.Contains(via, StringComparison.Ordinal))
-                fix = $"The connection passes the proxy {via}, which can be the cause. {fix}";
+            if (ProxyTo(hub) is { } proxyAuthority && !what.Contains(proxyAuthority, StringComparison.Ordinal))
+                fix = $"The connection passes the proxy {proxyAuthority}, which can be the cause. {fix}";
             return new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
         }
 
         // The message can quote a proxy's answer.
-        static string Cause(Exception e) =>
+        static string DescribeCause(Exception e) =>
             UntrustedText.Safe(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
     }
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    /// <summary>The rest of a file, read piece by piece while it is sent.</summary>
-    private sealed class Pieces(long from, long total, Func<long, ByteString> pieceAt, LeaderCall call) : HttpContent
+    /// <summary>The rest of a file, read chunk by chunk while it is sent.</summary>
+    private sealed class ChunkedContent(long from, long total, Func<long, ByteString> getChunkAt, LeaderCall call)
+        : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {
             for (var next = from; next < total;)
             {
                 call.CancelAfter(Timeout);
-                var piece = pieceAt(next);
-                await stream.WriteAsync(piece.AsMemory(), call.Token);
-                next += piece.Length;
+                var chunk = getChunkAt(next);
+                await stream.WriteAsync(chunk.AsMemory(), call.Token);
+                next += chunk.Length;
             }
             call.CancelAfter(Timeout);
         }

@@ -24,15 +24,15 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     public static ApprovalPage Write(StudyReview review)
     {
-        var words = CreateWords(review, review.Asked);
+        var description = CreateWords(review, review.Asked);
         PageSection[] sections =
         [
-            words.Access.Describe(review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed)),
+            description.Access.Describe(review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed)),
             new(WarningsHeading, review.ListWarnings()),
-            DescribeChanges(review, words),
-            .. review.Amendment is null ? DescribeStudy(review, words) : [],
+            DescribeChanges(review, description),
+            .. review.Amendment is null ? DescribeStudy(review, description) : [],
             .. review.ReadSources().Describe(),
-            new(RisksHeading, ListRemainingRisks(review, words)),
+            new(RisksHeading, ListRemainingRisks(review, description)),
             new("Decisions so far", ListDecisions(review.Study).Select(one => DescribeDecision(one, review.Study))),
             new(CommandsHeading, DescribeCommands(review)),
         ];
@@ -58,25 +58,25 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public static ImmutableArray<PageSection> Describe(StudyReview review, StudyJob job)
     {
         var version = review.Study.Signed;
-        var words = CreateWords(review, version);
+        var description = CreateWords(review, version);
         // A job that has arrived keeps its name. A planned job of that name then runs as its next run.
         var namesakes = review.Planned
             .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
-        var refusal = review.CheckAccess(job) is { } beyond ? $"{beyond.Code}: {beyond.What}" : null;
+        var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
         var planning = $"Version {review.Asked.Plan.Version} plans ANOTHER job under this name";
         PageSection[] sections =
         [
-            DescribeAccess(review, version, [job, .. namesakes]).Describe(before: words.Access),
+            DescribeAccess(review, version, [job, .. namesakes]).Describe(before: description.Access),
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
             .. namesakes.SelectMany(planned => DescribeJob(planning, CreateWords(review, review.Asked), planned)),
-            .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", words, job),
+            .. DescribeJob(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", description, job),
             new(RisksHeading, job.HasNoise ? [AccessLevelText.SideChannels] : []),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
 
-        IEnumerable<PageSection> DescribeJob(string heading, StudyDescription ofVersion, StudyJob one) =>
-            review.ReadSources(one.Run.Compiled).Describe().Prepend(DescribeQuestion(heading, ofVersion, one));
+        IEnumerable<PageSection> DescribeJob(string heading, StudyDescription versionDescription, StudyJob one) =>
+            review.ReadSources(one.Run.Compiled).Describe().Prepend(DescribeQuestion(heading, versionDescription, one));
     }
 
     /// <summary>The used and the remaining allowances of an approved study.</summary>
@@ -84,10 +84,13 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     {
         var study = review.Study;
         if (study.WasApproved && review.Plan.Explore.Jobs > 0)
-            yield return new("Exploring jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. " + (
-                study.Approval is { StopsExploring: true }
-                    ? "Exploring has stopped, because you have renewed the snapshot."
-                    : $"{study.CountJobsLeft()} remain."));
+        {
+            var remaining = study.Approval is { StopsExploring: true }
+                ? "Exploring has stopped, because you have renewed the snapshot."
+                : $"{study.CountJobsLeft()} remain.";
+            yield return new(
+                "Exploring jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. {remaining}");
+        }
         var unplanned = study.CountUnplanned();
         if (unplanned > 0 || study.WasApproved && review.Plan.UnplannedJobs > 0)
             yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
@@ -114,7 +117,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             NamePerson = review.NamePerson,
         };
 
-    private static AccessLevelText DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] more)
+    private static AccessLevelText DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] extraJobs)
     {
         var plan = version.Plan;
         var policy = review.Policy;
@@ -123,15 +126,15 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
         var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
         return new AccessLevelText(
-            plan, [.. review.Study.ListCounted(version, review.Reader), .. more], minCount, colluders);
+            plan, [.. review.Study.ListCounted(version, review.Reader), .. extraJobs], minCount, colluders);
     }
 
-    private static PageSection DescribeQuestion(string heading, StudyDescription words, StudyJob job)
+    private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)
     {
         var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
-        return new PageSection(heading, words.ListParts(job),
+        return new PageSection(heading, description.ListParts(job),
         [
-            new("Columns", words.NameColumns(job.Limits.Columns)),
+            new("Columns", description.NameColumns(job.Limits.Columns)),
             new("What leaves",
                 $"At most {job.Limits.MaxRounds:#,0} rounds of sums. {StudyDescription.DescribeSums([job])}"),
             new("Its result", job.Limits.MaxCells > 0
@@ -142,46 +145,47 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         ]);
     }
 
-    private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription words)
+    private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription description)
     {
-        yield return new PageSection("The decision", [], words.Summarise(DescribePatients(review)));
-        yield return words.DescribeData();
-        yield return words.DescribePlannedJobs();
-        var asked = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
-        yield return new PageSection("Other jobs", words.DescribeOtherJobs(),
-            [.. ListAllowances(review), .. asked.Select(job => DescribeAsked(review, words, job))]);
-        yield return words.Access.DescribeReaders();
+        yield return new PageSection("The decision", [], description.Summarise(DescribePatients(review)));
+        yield return description.DescribeData();
+        yield return description.DescribePlannedJobs();
+        var otherJobs = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
+        yield return new PageSection("Other jobs", description.DescribeOtherJobs(),
+            [.. ListAllowances(review), .. otherJobs.Select(job => DescribeAsked(review, description, job))]);
+        yield return description.Access.DescribeReaders();
     }
 
-    // An amendment can plan a crafted job too.
-    private static IEnumerable<string> ListRemainingRisks(StudyReview review, StudyDescription words)
+    // An amendment repeats the warning about side channels, because it too can add a maliciously crafted job.
+    private static IEnumerable<string> ListRemainingRisks(StudyReview review, StudyDescription description)
     {
         if (review.Amendment is null)
-            return words.Access.ListRemainingRisks().Concat(DescribePolicy(review));
-        return words.Plan.Budget is null ? [] : [AccessLevelText.SideChannels];
+            return description.Access.ListRemainingRisks().Concat(DescribePolicy(review));
+        return description.Plan.Budget is null ? [] : [AccessLevelText.SideChannels];
     }
 
     // Without an approval in force, the officer has last seen the version of the last decision.
-    private static PageSection DescribeChanges(StudyReview review, StudyDescription words)
+    private static PageSection DescribeChanges(StudyReview review, StudyDescription description)
     {
-        var asked = review.Asked;
+        var requested = review.Asked;
         if (review.FindCompared() is not { } earlier)
             return new PageSection("", []);
         var versions = review.Study.Versions.Select(one => one.Study)
-            .Where(one => one.Plan.Version > earlier.Plan.Version && one.Plan.Version <= asked.Plan.Version);
+            .Where(one => one.Plan.Version > earlier.Plan.Version && one.Plan.Version <= requested.Plan.Version);
         var reasons = versions.Select(
             one => $"{review.NamePerson(one.Author)} gives this reason: {Quotation.QuoteProse(one.Plan.Reason)}");
-        var changes = new StudyChanges(CreateWords(review, earlier), words).List().ToList();
+        var changes = new StudyChanges(CreateWords(review, earlier), description).List().ToList();
         if (review is { Amendment: not null, Candidate: { } candidate })
             changes.Add(new Fact("Patients", candidate.IsRenewal
                 ? $"The new columns need a new copy, of today's {candidate.Snapshot.Patients:#,0} patients. They "
                     + "differ from the present copy, so earlier results become outdated, and running jobs end. "
                     + "Exploring goes on, so a repeated job can reveal the difference."
                 : "The copy gains the new columns. Its patients and their other values stay the same."));
-        var rest = $"Everything else stays as you have approved it, for: {Quotation.QuoteProse(asked.Plan.Purpose)}";
+        var rest =
+            $"Everything else stays as you have approved it, for: {Quotation.QuoteProse(requested.Plan.Purpose)}";
         if (review.Amendment is not null)
             reasons = reasons.Concat([rest, Quotation.Legend]);
-        return new PageSection($"What changes from version {earlier.Plan.Version} to {asked.Plan.Version}", reasons,
+        return new PageSection($"What changes from version {earlier.Plan.Version} to {requested.Plan.Version}", reasons,
             changes);
     }
 
@@ -199,7 +203,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             + "have opted out. The copy stays here, and is deleted when the study ends.";
     }
 
-    // The labels are the hospital's own.
+    // Column labels come from the hospital's data dictionary, and not from the researchers.
     private static DataDictionary FindDictionary(StudyReview review)
     {
         try
@@ -213,7 +217,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
     }
 
-    private static Fact DescribeAsked(StudyReview review, StudyDescription words, JobEntry job)
+    private static Fact DescribeAsked(StudyReview review, StudyDescription description, JobEntry job)
     {
         var stage = job.Decision switch
         {
@@ -222,9 +226,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             _ => $"Refused by {job.Decision.Officer}.",
         };
         var read = review.Read(job);
-        var (name, text) = words.Describe(read);
+        var (name, text) = description.Describe(read);
         var level = DescribeAccess(review, review.Study.Signed, read).Access.Level;
-        var raise = level > words.Access.Access.Level ? $"It raises the level to {EnumText.Of(level)}." : "";
+        var raise = level > description.Access.Access.Level ? $"It raises the level to {EnumText.Of(level)}." : "";
         return new Fact(name, $"{stage} {raise} {text}");
     }
 

@@ -144,9 +144,11 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     /// <inheritdoc cref="StudyLog.FindOldCopy"/>
     public Fault? FindOldCopy() => StudyLog.ReadOrThrow().FindOldCopy(Now);
 
-    /// <summary>Waits a few seconds until the hub has stored the study log's head. Only then does a decision outlast an
-    /// old copy of this disk.</summary>
-    /// <returns>A sentence for the officer; null if the hub has the head.</returns>
+    /// <summary>
+    /// Waits a few seconds for the hub to acknowledge the study log's newest entry. Only after that can a rollback of
+    /// this node's disk be detected, which would otherwise undo the decision unnoticed.
+    /// </summary>
+    /// <returns>A warning for the officer; null if the hub has acknowledged the entry.</returns>
     public string? AwaitWitness()
     {
         const string Risk = "The decision counts at once, but no witness knows of it yet. Until one does, an old copy "

@@ -11,7 +11,7 @@ using FedActors.Protocol.Text;
 namespace FedActors.Hospital.Officer;
 
 /// <summary>Checks a job against every rule of a policy, before anybody submits the job.</summary>
-public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
+public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
 {
     // A sum counts the patients before the training begins. The hospital checks this rule then.
     private const string RuleOfCountedPatients = "maximum-l2-per-patient";
@@ -34,10 +34,10 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     {
         get
         {
-            var count = Hospitals ?? job.Job.Participation.CountMin() + 1;
+            var count = Hospitals ?? run.Job.Participation.CountMin() + 1;
             var unnamed = Enumerable.Range(1, count).Select(number => new HospitalId($"hospital-{number}"));
-            var hospitals = job.Job.Participation.Require.Union(unnamed).Take(count).Order();
-            return StudyAccess.Derive(job, [.. hospitals], Limits.MinimumCount);
+            var hospitals = run.Job.Participation.Require.Union(unnamed).Take(count).Order();
+            return StudyAccess.Derive(run, [.. hospitals], Limits.MinimumCount);
         }
     }
 
@@ -54,23 +54,24 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
             .. PolicyRules.Check(policy, job.Run, hospitals),
         ];
         // The job's first sum counts the patients. Only then can these rules be checked.
-        string[] ofCounts = job.Job.Patients == 0 ? ["minimum-patients", RuleOfCountedPatients] : [];
-        return verdicts.Where(one => !ofCounts.Contains(one.Rule)).Select(one => one.Refusal).OfType<PrivacyRefusal>();
+        string[] deferredRules = job.Job.Patients == 0 ? ["minimum-patients", RuleOfCountedPatients] : [];
+        return verdicts.Where(one => !deferredRules.Contains(one.Rule)).Select(one => one.Refusal)
+            .OfType<PrivacyRefusal>();
     }
 
     /// <summary>One verdict for each rule. The hospital would take part if there is no refusal.</summary>
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
     public List<RuleVerdict> Judge(DateTimeOffset now)
     {
-        var verdicts = PolicyRules.Check(policy, job, Invited).Select(ApplyKnowledge).ToList();
+        var verdicts = PolicyRules.Check(policy, run, Invited).Select(ApplyKnowledge).ToList();
         verdicts.Insert(0, JudgeAccess());
         if (CheckCounts() is { Refusal: not null } counts)
             verdicts.Add(counts);
         if (PolicyRules.CheckWeight(policy, FindWeightCap()) is { Refusal: not null } weight)
             verdicts.Add(weight);
-        if (policy.Updates is { } limits && job.Limits.IsExact)
-            verdicts.Add(PolicyRules.CheckSize(limits, job.Limits));
-        if (job.Job.HasNoise)
+        if (policy.Updates is { } limits && run.Limits.IsExact)
+            verdicts.Add(PolicyRules.CheckSize(limits, run.Limits));
+        if (run.Job.HasNoise)
             verdicts.Add(CheckBudget(now));
         return verdicts;
     }
@@ -86,7 +87,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     {
         if (Decided is not null && policy.Updates is { } limits)
             return limits.Training.Check(Decided).FirstOrDefault(known => known.Rule == verdict.Rule, verdict);
-        if (job.Job.Patients == 0 && verdict.Rule == RuleOfCountedPatients)
+        if (run.Job.Patients == 0 && verdict.Rule == RuleOfCountedPatients)
             return verdict with { Asked = "no number of patients (job.patients)", Refusal = null };
         return verdict;
     }
@@ -95,7 +96,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     // algorithm sum.
     private RuleVerdict? CheckCounts()
     {
-        if (job.Job.HasNoise || job.Model is not { Rounds: > 0 } || policy.Updates is not { } limits)
+        if (run.Job.HasNoise || run.Model is not { Rounds: > 0 } || policy.Updates is not { } limits)
             return null;
         var verdict = limits.Training.Check(model: null).Single();
         return verdict with { Asked = $"{verdict.Asked}, in the job's sums of counts" };
@@ -103,9 +104,9 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
 
     private int? FindWeightCap()
     {
-        if (job.Job.HasNoise)
-            return job.Limits.NoiseWeightCap;
-        return job.Limits.CanHoldRows ? job.Job.Settings.SecureAggregation.WeightCap : null;
+        if (run.Job.HasNoise)
+            return run.Limits.NoiseWeightCap;
+        return run.Limits.CanHoldRows ? run.Job.Settings.SecureAggregation.WeightCap : null;
     }
 
     private RuleVerdict CheckBudget(DateTimeOffset now)
@@ -117,7 +118,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
         var spent = contents.Ledger?.SpentUnder(policy.Lifetime).ToString() ?? "unknown";
         var refusal = contents.Damage ?? TryCharge(contents.Ledger!, now);
         return new RuleVerdict(
-            "epsilon-lifetime", $"{job.Price()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
+            "epsilon-lifetime", $"{run.Price()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
     }
 
     // The ledger's answer to the first round. Nothing is written.
@@ -125,8 +126,8 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     {
         if (ledger.Scope != policy.Scope)
             return new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope);
-        var grant = new CanonicalWriter("FA/policy-test/v2").Digest(job.Hash).Seal();
-        var request = new ChargeRequest(job.Job.Name, grant, Round: 1, Attempt: 1, job.Budget!.Terms);
+        var grant = new CanonicalWriter("FA/policy-test/v2").Digest(run.Hash).Seal();
+        var request = new ChargeRequest(run.Job.Name, grant, Round: 1, Attempt: 1, run.Budget!.Terms);
         return (ledger.Charge(request, policy.Lifetime, now) as LedgerDecision.Denied)?.Reason;
     }
 }

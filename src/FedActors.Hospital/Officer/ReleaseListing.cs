@@ -27,13 +27,15 @@ public sealed class ReleaseListing(string? study, string? job)
     private DateTimeOffset? _begun;
     private long? _knownNumber;
 
-    /// <summary>A link that the record must contain.</summary>
+    /// <summary>A hash of the chain, saved earlier, that the record must contain.</summary>
     public Digest? KnownLink { get; init; }
 
-    /// <summary>The summary alone needs no memory for each entry.</summary>
+    /// <summary>
+    /// Whether to hold every entry in memory. JSON and CSV need the entries, but the summary does not.
+    /// </summary>
     public bool KeepsEntries { get; init; }
 
-    /// <summary>The sums of each job, oldest first.</summary>
+    /// <summary>The totals of each job, oldest first.</summary>
     public IEnumerable<JobTotal> Jobs => _jobs.Values;
 
     /// <summary>One sentence for each deleted snapshot.</summary>
@@ -44,7 +46,7 @@ public sealed class ReleaseListing(string? study, string? job)
 
     public FileHead Head => _head;
 
-    /// <summary>The words after "The record is".</summary>
+    /// <summary>The integrity status, worded to follow "The record is".</summary>
     public string State => _gaps.Count == 0 ? "intact" : "unchanged, but not complete";
 
     /// <exception cref="FaultException">FA-8201: the record was changed, or it lacks the known link.</exception>
@@ -213,7 +215,8 @@ public sealed class ReleaseListing(string? study, string? job)
             _snapshots.Add(Shorten(entry.Snapshot));
             if (entry.Kind is ReleaseKind.Signature or ReleaseKind.Rejection)
             {
-                (entry.Kind == ReleaseKind.Signature ? _signatures : _rejections).Add($"{entry.Note}");
+                var notes = entry.Kind == ReleaseKind.Signature ? _signatures : _rejections;
+                notes.Add($"{entry.Note}");
                 return;
             }
             _columns.UnionWith(entry.Columns);

@@ -40,9 +40,9 @@ public sealed record SnapshotCandidate(
         HospitalNode node, StudyLog studyLog, StudyEntry study, StudyPlan plan, SnapshotStore store)
     {
         var dictionary = RequireColumns(node, plan);
-        var all = DatasetRows.Read(FindDataset(node, plan.Dataset).Source, dictionary);
+        var allRows = DatasetRows.Read(FindDataset(node, plan.Dataset).Source, dictionary);
         var optOuts = OptOutList.Read(node);
-        var rows = all.LeaveOut(optOuts.Ids);
+        var rows = allRows.LeaveOut(optOuts.Ids);
         RequireSameSpelling(optOuts, rows, node);
         var key = HospitalPatients.ReadKey(node);
         var snapshot = Snapshot.Take(plan, rows, key);
@@ -50,11 +50,11 @@ public sealed record SnapshotCandidate(
         var everybody = snapshot.HoldOut(share: 0);
         _ = new PatientFolder(everybody.Train, everybody.Test, rows.Source);
         // Two studies that both wait must warn of each other.
-        var others = studyLog.Studies.Where(other => other != study && other.Plan.Dataset == plan.Dataset
-            && (other.Decisions.IsEmpty && !other.Plan.IsRetracted || ListUsed(other).Any()));
+        var others = studyLog.Studies.Where(other => other != study && other.Plan.Dataset == plan.Dataset)
+            .Where(IsWaitingOrHasSnapshot);
         var differences = studyLog.Studies.SelectMany(other => CompareSnapshots(
             snapshot, other, store, hashToday: () => SnapshotStore.ComputeHash(Snapshot.Take(other.Plan, rows, key))));
-        return new SnapshotCandidate(snapshot, optOuts, CountIds(all) - CountIds(rows),
+        return new SnapshotCandidate(snapshot, optOuts, CountIds(allRows) - CountIds(rows),
             [.. differences, .. NoticeLoss(snapshot, study)],
             [.. others.Select(other => CompareHospitals(plan, other.Plan)).OfType<string>()])
         {
@@ -72,15 +72,18 @@ public sealed record SnapshotCandidate(
         return dictionary;
     }
 
+    private static bool IsWaitingOrHasSnapshot(StudyEntry study) =>
+        (study.Decisions.IsEmpty && !study.Plan.IsRetracted) || ListUsed(study).Any();
+
     private static bool HasSameData(Snapshot today, Digest earlier, StudyEntry study, SnapshotStore store)
     {
         if (!store.Holds(earlier))
             return SnapshotStore.ComputeHash(today) == earlier;
         try
         {
-            var kept = store.Open(earlier);
+            var storedSnapshot = store.Open(earlier);
             var hasModels = study.Jobs.Exists(job => job.Begun is not null && job.Signed.Outline.Rounds > 0);
-            return today.HasSameRows(kept) && (!hasModels || today.HasSameHoldout(kept));
+            return today.HasSameRows(storedSnapshot) && (!hasModels || today.HasSameHoldout(storedSnapshot));
         }
         // A renewal must be able to replace a damaged file.
         catch (FaultException)
@@ -98,12 +101,12 @@ public sealed record SnapshotCandidate(
     }
 
     // An opt-out that matches one patient exactly can still miss other rows of the same patient.
-    private static void RequireSameSpelling(OptOutList optOuts, DatasetRows kept, HospitalNode node)
+    private static void RequireSameSpelling(OptOutList optOuts, DatasetRows includedRows, HospitalNode node)
     {
         if (optOuts.Ids.Count == 0)
             return;
-        var ids = kept.Table.Find(PatientSource.PatientColumn)!;
-        var spellings = Enumerable.Range(0, kept.Table.Rows).Select(ids.Text).OfType<string>();
+        var ids = includedRows.Table.Find(PatientSource.PatientColumn)!;
+        var spellings = Enumerable.Range(0, includedRows.Table.Rows).Select(ids.Text).OfType<string>();
         var patients = new SimilarIds(spellings.Distinct());
         var lines = optOuts.Lines.Index().Where(line => patients.Resembles(line.Item)).ToList();
         if (lines.Count == 0)
@@ -146,19 +149,20 @@ public sealed record SnapshotCandidate(
     {
         foreach (var hash in ListUsed(other))
         {
-            var taken = other.Approvals.First(approval => approval.Snapshot == hash).At;
-            var earlier = $"the snapshot of study {other.Plan.Name} from {taken:yyyy-MM-dd}";
+            var takenAt = other.Approvals.First(approval => approval.Snapshot == hash).At;
+            var earlier = $"the snapshot of study {other.Plan.Name} from {takenAt:yyyy-MM-dd}";
             if (store.FindMarks(hash) is not { } fingerprints)
             {
-                // No backup holds marks. But the same rows have the same hash.
+                // Backups hold no patient fingerprints. But the same rows have the same hash.
                 if (hashToday() != hash)
                     yield return $"Today's patients may differ from {earlier}. They cannot be compared, because a "
                         + "file is missing, as after a restore. If only a few differ, two results can reveal them.";
                 continue;
             }
-            if (string.Join(", ", ListSmallDifferences(snapshot.Fingerprints!, fingerprints)) is { Length: > 0 } few)
-                yield return $"Today's patients differ from {earlier} in a small group ({few}). Two results without "
-                    + "noise can reveal the values of these patients.";
+            if (string.Join(
+                ", ", ListSmallDifferences(snapshot.Fingerprints!, fingerprints)) is { Length: > 0 } groups)
+                yield return $"Today's patients differ from {earlier} in a small group ({groups}). Two results "
+                    + "without noise can reveal the values of these patients.";
         }
     }
 

@@ -113,7 +113,8 @@ public sealed class StudyDecisions(DataOfficer officer)
     public void DecideJob(string name, string job, bool isApproved, string reason)
     {
         var study = officer.RequireApproved(name);
-        var entry = study.Jobs.Find(known => known.Name == $"{name}.{job}") ?? throw new FaultException(new Fault(
+        var entry = study.Jobs.Find(candidate => candidate.Name == $"{name}.{job}")
+            ?? throw new FaultException(new Fault(
             JobFaults.UnknownJob, $"No job '{job}' of this study has arrived.", name,
             "'study show' lists its jobs."));
         if (isApproved)
@@ -147,7 +148,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 $"Nothing was changed. {string.Join(' ', candidate.Refusals)}", name,
                 $"Check the data, or wait until more patients differ. If you accept the risk, {howToAccept}"));
         var patients = candidate.Snapshot.Patients;
-        var nominal = _checks.CheckPatients(plan, patients);
+        var nominalPatients = _checks.CheckPatients(plan, patients);
         using var draft = Write(candidate.Snapshot);
         var approval = new StudyEvent.StudyApproved(officer.Now, name, officer.Name, draft.Hash, patients)
         {
@@ -155,7 +156,7 @@ public sealed class StudyDecisions(DataOfficer officer)
             Number = Math.Max(1, study.Snapshot.Number + (candidate.IsRenewal ? 1 : 0)),
             // The same job on other patients reveals the difference.
             StopsExploring = isRenewal && (candidate.IsRenewal || study.Approval!.StopsExploring),
-            NominalPatients = nominal,
+            NominalPatients = nominalPatients,
             Warnings = string.Join(' ', candidate.Warnings),
             OptOuts = candidate.OptOuts.Hash,
             Keys = keys,
@@ -190,13 +191,13 @@ public sealed class StudyDecisions(DataOfficer officer)
     }
 
     // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
-    private void RecordIfUnchanged(StudyEntry seen, Func<StudyEvent> decide) => officer.Record(studyLog =>
+    private void RecordIfUnchanged(StudyEntry reviewed, Func<StudyEvent> decide) => officer.Record(studyLog =>
     {
-        var current = officer.Find(studyLog, seen.Plan.Name);
-        if (current.Decisions.Count == seen.Decisions.Count && current.Newest.Hash == seen.Newest.Hash)
+        var current = officer.Find(studyLog, reviewed.Plan.Name);
+        if (current.Decisions.Count == reviewed.Decisions.Count && current.Newest.Hash == reviewed.Newest.Hash)
             return decide();
         throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-            "Somebody else has just decided about this study, or has amended it.", seen.Plan.Name,
+            "Somebody else has just decided about this study, or has amended it.", reviewed.Plan.Name,
             "Run 'study show', and decide again."));
     });
 }

@@ -22,8 +22,9 @@ using FedActors.Web.Components;
 
 namespace FedActors.Hospital.Officer;
 
-/// <summary>What a hospital finds out about a study from the signed study and its own files.
-/// It trusts no word of the hub.
+/// <summary>
+/// What the data officer needs to decide about a study: its status, its jobs and the warnings. All of it derives from
+/// the signed study and the hospital's local files, and nothing from unverified statements of the hub.
 /// </summary>
 public sealed record StudyReview(
     HospitalNode Node, StudyReader Reader, StudyLog StudyLog, StudyEntry Study, DateTimeOffset Now)
@@ -205,12 +206,12 @@ public sealed record StudyReview(
     /// <summary>What the policy's level does to the study, in sentences; null if it allows the study.</summary>
     public string? ExplainAccess()
     {
-        if (HasApproval && CheckAccess(Study.Signed) is { } stop)
-            return $"{stop.Code}: Your policy stops this approved study. {stop.What} The study runs again if you raise "
-                + "the policy. To end it, and to delete its snapshot, withdraw.";
-        return AccessFault is { } beyond
-            ? $"{beyond.Code}: Version {Asked.Plan.Version} cannot be approved. {beyond.What} The researchers read "
-                + "this reason."
+        if (HasApproval && CheckAccess(Study.Signed) is { } accessFault)
+            return $"{accessFault.Code}: Your policy stops this approved study. {accessFault.What} The study runs "
+                + "again if you raise the policy. To end it, and to delete its snapshot, withdraw.";
+        return AccessFault is { } accessProblem
+            ? $"{accessProblem.Code}: Version {Asked.Plan.Version} cannot be approved. {accessProblem.What} "
+                + "The researchers read this reason."
             : null;
     }
 
@@ -220,14 +221,16 @@ public sealed record StudyReview(
 
     public bool IsWaiting(JobEntry job) => ExplainWait(job) is not null;
 
-    /// <summary>Changes with each decision and each warning.
-    /// An approval counts only for the stamp that its officer saw.
+    /// <summary>
+    /// A hash of what the officer has seen, which changes with each decision and each warning. An approval is valid
+    /// only if the stamp is still the same.
     /// </summary>
     /// <param name="job">The job to decide about; null for the study.</param>
     public string Stamp(JobEntry? job = null)
     {
+        var missingSource = job is null ? null : ReadSources(job.Signed.Job).FindMissing();
         var seen = $"{Study.Decisions.Count} {Asked.Hash} {job?.Decision?.At:O} {job?.Held?.Result} "
-            + $"{Candidate?.IsRenewal == true} {(job is null ? null : ReadSources(job.Signed.Job).FindMissing())} "
+            + $"{Candidate?.IsRenewal == true} {missingSource} "
             + string.Join('\n', ListWarnings());
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
     }
@@ -267,29 +270,35 @@ public sealed record StudyReview(
     public IEnumerable<string> ListWarnings()
     {
         var warnings = new List<string>();
-        if (ExplainAccess() is { } beyond)
-            warnings.Add(beyond);
-        var enough = Math.Max(Asked.Plan.MinimumCount, StudyPlan.DefaultMinimumCount);
-        if (Patients < enough && Level > AccessLevel.Private)
-            warnings.Add($"This hospital has fewer than {enough} patients. "
+        if (ExplainAccess() is { } accessProblem)
+            warnings.Add(accessProblem);
+        var minPatients = Math.Max(Asked.Plan.MinimumCount, StudyPlan.DefaultMinimumCount);
+        if (Patients < minPatients && Level > AccessLevel.Private)
+            warnings.Add($"This hospital has fewer than {minPatients} patients. "
                 + "Any figure that is its own then describes single patients.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
         warnings.AddRange(ListFileObstacles(Asked.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
-        if (MayApprove && ReadSources().FindObstacle() is { } unread)
-            warnings.Add($"The study cannot be approved now. {unread}");
+        if (MayApprove && ReadSources().FindObstacle() is { } sourceObstacle)
+            warnings.Add($"The study cannot be approved now. {sourceObstacle}");
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {Quote(fault)}"));
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
         warnings.AddRange(Candidate?.Warnings ?? []);
         warnings.AddRange(WarnOfOtherHospitals());
-        if (ExplainKeptSnapshot() is { } kept)
-            warnings.Add(kept);
+        if (ExplainKeptSnapshot() is { } snapshotNote)
+            warnings.Add(snapshotNote);
         if (StudyLog.Restore is { } restore)
             warnings.AddRange(CheckRestore(restore));
         if (HasApproval)
             warnings.AddRange(CheckSnapshot(Study.Approval!));
+        AddPolicyWarnings(warnings);
+        return warnings;
+    }
+
+    private void AddPolicyWarnings(List<string> warnings)
+    {
         try
         {
             var policy = Node.ReadPolicy();
@@ -305,7 +314,6 @@ public sealed record StudyReview(
         {
             warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {Quote(e.Faults[0])}");
         }
-        return warnings;
     }
 
     /// <summary>The scripts of the version that an approval would approve. Those of an amendment are compared with the
@@ -339,8 +347,9 @@ public sealed record StudyReview(
         foreach (var job in Reader.ReadPlanned(Asked).Known)
         {
             var hasBegun = Study.Jobs.Exists(run => run.Begun is not null && run.Signed.Job.Hash == job.Hash);
-            if (!hasBegun && job.Run.CheckRevision() is { } other)
-                yield return $"The node will decline the planned job {job.ShortName}. {other.What} {other.Fix}";
+            if (!hasBegun && job.Run.CheckRevision() is { } revisionFault)
+                yield return $"The node will decline the planned job {job.ShortName}. "
+                    + $"{revisionFault.What} {revisionFault.Fix}";
         }
     }
 
@@ -376,7 +385,8 @@ public sealed record StudyReview(
     {
         var since = Study.WasApproved ? "the last approval" : "the study arrived";
         foreach (var key in NewKeys)
-            yield return $"{key.Name} has got a new key since {since}. Its SHA-256 begins with {$"{key.Key}"[..16]}.";
+            yield return $"{key.Name} has got a new key since {since}. "
+                + $"Its SHA-256 begins with {key.Key.ToString()[..16]}.";
         if (!NewKeys.IsEmpty)
             yield return "Nothing leaves for this study until you approve it with the new keys. A person's new key can "
                 + "then also read the study's earlier results. Ask each owner first, for example by telephone, whether "

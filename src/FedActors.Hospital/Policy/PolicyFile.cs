@@ -97,14 +97,14 @@ public static class PolicyFile
         return [.. ReadNames(reader, "modes", [.. modes.Select(EnumNames.Of)]).Select(EnumText.Parse<PrivacyMode>)];
     }
 
-    // The listed ones among the known names, in the order of those.
-    private static ImmutableArray<string> ReadNames(HoconReader reader, string key, string[] known)
+    // Reports each unknown name. Returns the valid names, in the order of knownNames.
+    private static ImmutableArray<string> ReadNames(HoconReader reader, string key, string[] knownNames)
     {
-        var listed = reader.Texts(key);
-        foreach (var name in listed.Except(known))
+        var listedNames = reader.Texts(key);
+        foreach (var name in listedNames.Except(knownNames))
             reader.Report(InputFaults.UnknownName, $"'{name}' is not an accepted value.", key,
-                $"Accepted values: {string.Join(", ", known)}.");
-        return [.. known.Intersect(listed)];
+                $"Accepted values: {string.Join(", ", knownNames)}.");
+        return [.. knownNames.Intersect(listedNames)];
     }
 
     private static ImmutableArray<Digest> Hashes(HoconReader reader, string key, string fix)

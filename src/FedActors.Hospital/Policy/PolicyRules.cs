@@ -19,41 +19,41 @@ namespace FedActors.Hospital.Policy;
 public static class PolicyRules
 {
     /// <summary>One verdict for each rule, in a fixed order. The job may run if there is no refusal.</summary>
-    /// <param name="invited">The hospitals of a round; null before one is opened.</param>
+    /// <param name="invited">The number of hospitals in the round; null before a round is opened.</param>
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
-    public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun job, int? invited = null)
+    public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun run, int? invited = null)
     {
-        var noise = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
-        var limits = policy.Updates is { } updates ? CheckJob(updates, job) : [];
+        var privacyVerdicts = run.Job.HasNoise ? CheckNoise(policy, run, invited) : CheckWithoutNoise(policy, run);
+        var limitVerdicts = policy.Updates is { } updates ? CheckJob(updates, run) : [];
         return
         [
-            .. noise,
-            CheckParticipants(policy, job.Quorum, invited),
-            CheckPatients(policy, job.Job.Patients),
-            .. limits,
+            .. privacyVerdicts,
+            CheckParticipants(policy, run.Quorum, invited),
+            CheckPatients(policy, run.Job.Patients),
+            .. limitVerdicts,
         ];
     }
 
     /// <summary>The first rule that the job or this round of it breaks; null if there is none.</summary>
     /// <param name="policy">Null if the hospital has no policy file.</param>
-    /// <param name="limits">Those of the policy, or the hospital's own; null for none.</param>
+    /// <param name="limits">The limits from the policy or from the node's settings; null for none.</param>
     public static PrivacyRefusal? Refuse(RoundTask round, HospitalPolicy? policy, UpdateLimits? limits)
     {
         // Limits on the job's size come first, because the other rules compute with them.
-        if (limits is not null && FindRefusal(CheckLimits(limits, round)) is { } beyond)
-            return beyond;
+        if (limits is not null && GetFirstRefusal(CheckLimits(limits, round)) is { } limitRefusal)
+            return limitRefusal;
         if (policy is null)
             return round.Run.Job.HasNoise ? new PrivacyRefusal.PolicyMissing() : null;
 
         // The noise of a faulty plan may not protect anyone, even if the policy allows it.
         if (FindNoiseFault(round) is { } fault)
             return new PrivacyRefusal.PlanFaulty(fault with { Where = $"offer: job.privacy.{fault.Where}" });
-        return FindRefusal(CheckRound(policy, round));
+        return GetFirstRefusal(CheckRound(policy, round));
     }
 
     /// <summary>Checks that the hospital's public number of patients is at most the weight cap. The check never uses
     /// the true number, because the hub could find that number by trying different caps.</summary>
-    /// <param name="cap">Null for sums that cap nobody.</param>
+    /// <param name="cap">Null if the job has no weight cap.</param>
     public static RuleVerdict CheckWeight(HospitalPolicy policy, int? cap) => RuleVerdict.Judge(
         "nominal-patients", cap is null || policy.NominalPatients <= cap, InputFaults.ValueOutOfRange,
         cap is null ? "no weight-cap" : $"weight-cap {cap}", $"a weight-cap of at least {policy.NominalPatients}");
@@ -71,71 +71,73 @@ public static class PolicyRules
             $"a table of up to {analysis.MaxCells} cells", $"at most {limits.MaximumCells}");
     }
 
-    /// <summary>One verdict for each image encoder whose numbers the job reads. The hospital admits the job only if its
-    /// own dictionary declares the same encoders.</summary>
-    public static IEnumerable<RuleVerdict> CheckEncoders(UpdateLimits limits, AnalysisRun job)
+    /// <summary>
+    /// One verdict for each image encoder whose embeddings the job reads. The hospital admits the job only if its data
+    /// dictionary declares the same encoders.
+    /// </summary>
+    public static IEnumerable<RuleVerdict> CheckEncoders(UpdateLimits limits, AnalysisRun run)
     {
-        var read = job.Limits.Columns.Select(job.Job.DeclareColumns().Find).OfType<DeclaredColumn>();
-        return EncodedColumns.List(read).Select(encoded => encoded.Identify()).Select(hash => RuleVerdict.Judge(
+        var columns = run.Limits.Columns.Select(run.Job.DeclareColumns().Find).OfType<DeclaredColumn>();
+        return EncodedColumns.List(columns).Select(encoded => encoded.Identify()).Select(hash => RuleVerdict.Judge(
             "allowed-encoders", limits.AllowedEncoders.Contains(hash), HospitalFaults.EncoderNotAllowed,
             $"the encoder with the SHA-256 {hash}", "a listed encoder"));
     }
 
-    private static IEnumerable<RuleVerdict> CheckJob(UpdateLimits limits, AnalysisRun job) =>
-        limits.Training.Check(job.Model).Concat(CheckEncoders(limits, job));
+    private static IEnumerable<RuleVerdict> CheckJob(UpdateLimits limits, AnalysisRun run) =>
+        limits.Training.Check(run.Model).Concat(CheckEncoders(limits, run));
 
-    private static PrivacyRefusal? FindRefusal(IEnumerable<RuleVerdict> verdicts) =>
+    private static PrivacyRefusal? GetFirstRefusal(IEnumerable<RuleVerdict> verdicts) =>
         verdicts.Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
 
-    // Sums can decide a model's inputs and its patients. So the model of the step is checked again. A step without a
-    // model needs the algorithm sum.
+    // Earlier aggregates can change a model's inputs and its number of patients, so the step's model is checked again.
+    // A step without a model requires that the limits allow the algorithm "sum".
     private static IEnumerable<RuleVerdict> CheckLimits(UpdateLimits limits, RoundTask round)
     {
-        var decided = limits.Training.Check(round.Step.Model);
-        return [CheckSize(limits, round.Run.Limits), .. CheckJob(limits, round.Run), .. decided];
+        var stepVerdicts = limits.Training.Check(round.Step.Model);
+        return [CheckSize(limits, round.Run.Limits), .. CheckJob(limits, round.Run), .. stepVerdicts];
     }
 
     private static Fault? FindNoiseFault(RoundTask round)
     {
-        if (round.Step.Noise is not { } own)
+        if (round.Step.Noise is not { } stepNoise)
             return null;
-        var all = round.Run.Limits.Noise.Append(own);
-        return all.SelectMany(noise => noise.FindFaults(round.Participants.Length)).FirstOrDefault()
-            ?? own.Privacy.CheckDelta(round.Run.Job.Patients);
+        var allNoise = round.Run.Limits.Noise.Append(stepNoise);
+        return allNoise.SelectMany(noise => noise.FindFaults(round.Participants.Length)).FirstOrDefault()
+            ?? stepNoise.Privacy.CheckDelta(round.Run.Job.Patients);
     }
 
     private static IEnumerable<RuleVerdict> CheckRound(HospitalPolicy policy, RoundTask round)
     {
-        var job = round.Run;
+        var run = round.Run;
         var invited = round.Participants.Length;
-        var ofJob = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
-        var ofStep = round.Step.Noise is { } noise ? CheckReleases(policy, job, [noise]) : [];
+        var jobVerdicts = run.Job.HasNoise ? CheckNoise(policy, run, invited) : CheckWithoutNoise(policy, run);
+        var stepVerdicts = round.Step.Noise is { } noise ? CheckReleases(policy, run, [noise]) : [];
         return
         [
-            .. ofJob,
-            .. ofStep,
+            .. jobVerdicts,
+            .. stepVerdicts,
             CheckParticipants(policy, round.Quorum, invited),
             CheckPatients(policy, round.Step.Patients),
         ];
     }
 
-    private static IEnumerable<RuleVerdict> CheckWithoutNoise(HospitalPolicy policy, AnalysisRun job)
+    private static IEnumerable<RuleVerdict> CheckWithoutNoise(HospitalPolicy policy, AnalysisRun run)
     {
-        var rounds = Math.Max(1, job.Model?.Rounds ?? 1);
+        var rounds = Math.Max(1, run.Model?.Rounds ?? 1);
         yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds,
             HospitalFaults.RoundsAbovePolicy,
             $"{rounds} rounds", $"at most {policy.MaximumRounds}");
     }
 
-    private static IEnumerable<RuleVerdict> CheckNoise(HospitalPolicy policy, AnalysisRun job, int? invited)
+    private static IEnumerable<RuleVerdict> CheckNoise(HospitalPolicy policy, AnalysisRun run, int? invited)
     {
-        var privacy = job.Job.Privacy;
+        var privacy = run.Job.Privacy;
         var modes = string.Join(" or ", policy.Modes.Select(mode => EnumText.Of(mode)));
         yield return RuleVerdict.Judge("modes", policy.Modes.Contains(privacy.Mode), PrivacyFaults.ModeNotAllowed,
             EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
 
         // The cost is rounded up, so that a refusal always shows a cost above the limit.
-        var cost = job.Price();
+        var cost = run.Price();
         var limit = policy.PerJob;
         yield return RuleVerdict.Judge("epsilon-per-job", cost.Epsilon <= limit.Epsilon,
             HospitalFaults.JobBudgetAbovePolicy, $"epsilon {NumberText.Above(cost.Epsilon, 6)}",
@@ -143,8 +145,8 @@ public static class PolicyRules
         yield return RuleVerdict.Judge("delta-per-job", cost.Delta <= limit.Delta, HospitalFaults.JobBudgetAbovePolicy,
             $"delta {NumberText.Above(cost.Delta, 6)}", $"at most {RuleVerdict.Write(limit.Delta)}");
 
-        // A later step is refused now, before the earlier ones have spent their budget.
-        foreach (var verdict in CheckReleases(policy, job, job.Limits.Noise))
+        // Check the noise of all steps now, so that the job does not fail after earlier steps have spent budget.
+        foreach (var verdict in CheckReleases(policy, run, run.Limits.Noise))
             yield return verdict;
         if (!privacy.IsDistributed)
             yield break;
@@ -158,7 +160,7 @@ public static class PolicyRules
     }
 
     private static IEnumerable<RuleVerdict> CheckReleases(
-        HospitalPolicy policy, AnalysisRun job, ImmutableArray<StepNoise> steps)
+        HospitalPolicy policy, AnalysisRun run, ImmutableArray<StepNoise> steps)
     {
         var multiplier = steps.Min(noise => noise.Multiplier);
         yield return RuleVerdict.Judge("minimum-noise-multiplier", multiplier >= policy.MinimumNoiseMultiplier,
@@ -170,7 +172,7 @@ public static class PolicyRules
             HospitalFaults.SamplingAbovePolicy, $"rate {RuleVerdict.Write(rate)}",
             $"at most {RuleVerdict.Write(policy.MaximumSamplingRate)}");
 
-        var releases = job.Limits.MaxRounds + job.Outline.SpareReleases;
+        var releases = run.Limits.MaxRounds + run.Outline.SpareReleases;
         yield return RuleVerdict.Judge("maximum-rounds", releases <= policy.MaximumRounds,
             HospitalFaults.RoundsAbovePolicy, $"{releases} rounds, spare ones included",
             $"at most {policy.MaximumRounds}");
@@ -186,8 +188,8 @@ public static class PolicyRules
 
     private static RuleVerdict CheckPatients(HospitalPolicy policy, long patients)
     {
-        var asked = patients > 0 ? $"{patients} patients in all" : "no number of patients (job.patients)";
+        var description = patients > 0 ? $"{patients} patients in all" : "no number of patients (job.patients)";
         return RuleVerdict.Judge("minimum-patients", patients >= policy.MinimumPatients,
-            HospitalFaults.PatientsBelowPolicy, asked, $"at least {policy.MinimumPatients}");
+            HospitalFaults.PatientsBelowPolicy, description, $"at least {policy.MinimumPatients}");
     }
 }

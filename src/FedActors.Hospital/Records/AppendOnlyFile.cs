@@ -52,14 +52,14 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     public FileHead Read(FileHead after, Action<ChainedEntry<T>> visit)
     {
         RequireHead();
-        FileHead stored = default;
+        FileHead storedHead = default;
         if (File.Exists(HeadPath))
         {
             using var headFile = LockHead(FileAccess.Read);
-            stored = ReadHead(headFile) ?? default;
+            storedHead = ReadHead(headFile) ?? default;
         }
         using var lines = File.Exists(LinesPath) ? OpenLines(FileAccess.Read) : Stream.Null;
-        return Follow(lines, after, stored, visit);
+        return Follow(lines, after, storedHead, visit);
     }
 
     /// <summary>Returns when each line that a reader has seen so far is flushed.</summary>
@@ -88,11 +88,11 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
             if (!File.Exists(HeadPath))
                 CreateHead();
             using var headFile = LockHead(FileAccess.ReadWrite);
-            var stored = ReadHead(headFile) ?? Begin(headFile);
+            var storedHead = ReadHead(headFile) ?? Begin(headFile);
             if (!File.Exists(LinesPath))
                 throw new InvalidDataException($"The file {name}.jsonl is missing.");
             using var lines = OpenLines(FileAccess.ReadWrite);
-            var end = Follow(lines, from: stored, stored, visit: _ => { });
+            var end = Follow(lines, from: storedHead, storedHead, visit: _ => { });
             var head = extend(lines, end);
             if (head != end)
                 WriteHead(headFile, head);
@@ -158,8 +158,8 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
         return end.AsSpan().SequenceEqual(expected);
     }
 
-    // Reads the lines after a head. They must pass the stored head.
-    private FileHead Follow(Stream lines, FileHead from, FileHead stored, Action<ChainedEntry<T>> visit)
+    // Reads and verifies the lines after a head. The chain must include the stored head.
+    private FileHead Follow(Stream lines, FileHead from, FileHead storedHead, Action<ChainedEntry<T>> visit)
     {
         if (from != default && !EndsLineAt(lines, from))
             throw new InvalidDataException($"The record does not have entry {from.Entries} where its head says.");
@@ -170,18 +170,19 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
         {
             var line = ReadLine(bytes, head);
             var isLast = head.Bytes + bytes.Length == length;
-            if (line is null && isLast && head.Entries >= stored.Entries)
+            // Ignore a torn last line beyond the stored head: a writer crashed while appending it.
+            if (line is null && isLast && head.Entries >= storedHead.Entries)
                 break;
             if (line is null || line.Number != head.Entries + 1)
                 throw new InvalidDataException($"Entry {head.Entries + 1} was changed, removed or moved.");
             head = line.Head;
-            if (head.Entries == stored.Entries && head != stored)
+            if (head.Entries == storedHead.Entries && head != storedHead)
                 throw new InvalidDataException($"Entry {head.Entries} is not the entry that the head names.");
             visit(line);
         }
-        if (head.Entries < stored.Entries)
+        if (head.Entries < storedHead.Entries)
             throw new InvalidDataException(
-                $"The record ends after entry {head.Entries}, but it had {stored.Entries} entries.");
+                $"The record ends after entry {head.Entries}, but it had {storedHead.Entries} entries.");
         return head;
     }
 

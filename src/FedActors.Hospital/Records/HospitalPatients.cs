@@ -30,42 +30,42 @@ public sealed class HospitalPatients
     /// <summary>Checks each dataset in the node file. Writes nothing.</summary>
     /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own
     /// data.</param>
-    /// <param name="open">Opens the hospital's trainer.</param>
+    /// <param name="openTrainer">Opens the hospital's trainer.</param>
     /// <param name="log">Receives log messages about scripts and networks.</param>
     /// <exception cref="FaultException">The holdout key has a fault.</exception>
     public static HospitalPatients Load(
-        HospitalNode plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
+        HospitalNode node, TrainerFactory openTrainer, bool isOnScreen = false, Action<string>? log = null)
     {
-        var key = KeyOf(plan, out var isNew);
+        var key = KeyOf(node, out var isNew);
         var runnerOptions =
-            new RunnerOptions(plan.Settings.Environments, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
+            new RunnerOptions(node.Settings.Environments, Path.Combine(node.Data, "trainers"), log ?? (_ => { }))
             {
-                ReadFile = new FileStore(plan.Data).Read,
-                LocateFile = new FileStore(plan.Data).Locate,
-                ProgramsAtOnce = plan.Settings.ProgramsAtOnce,
-                ConfirmTime = now => ClockMonitor.Read(plan.Data).FindConfirmedTime(now),
+                ReadFile = new FileStore(node.Data).Read,
+                LocateFile = new FileStore(node.Data).Locate,
+                ProgramsAtOnce = node.Settings.ProgramsAtOnce,
+                ConfirmTime = now => ClockMonitor.Read(node.Data).FindConfirmedTime(now),
             };
-        var datasets = plan.Settings.Datasets
+        var datasets = node.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
-        return new HospitalPatients(open([.. datasets], runnerOptions, key, LocateSnapshots(plan)), key, isNew);
+        return new HospitalPatients(openTrainer([.. datasets], runnerOptions, key, LocateSnapshots(node)), key, isNew);
     }
 
-    public static SnapshotFolder LocateSnapshots(HospitalNode plan) =>
-        new(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
+    public static SnapshotFolder LocateSnapshots(HospitalNode node) =>
+        new(Path.Combine(node.Data, "snapshots"), FolderFlush.Of);
 
     /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
     /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last
     /// start.</exception>
-    public static byte[] ReadKey(HospitalNode plan)
+    public static byte[] ReadKey(HospitalNode node)
     {
-        var key = KeyOf(plan, out var isNew);
+        var key = KeyOf(node, out var isNew);
         if (isNew)
-            HoldoutKeyFile.Write(Path.Combine(plan.Data, KeyName), key);
+            HoldoutKeyFile.Write(Path.Combine(node.Data, KeyName), key);
         return key;
     }
 
     /// <summary>Lets the node's next start accept another holdout key.</summary>
-    public static void ForgetKey(HospitalNode plan) => File.Delete(Path.Combine(plan.Data, MemoryName));
+    public static void ForgetKey(HospitalNode node) => File.Delete(Path.Combine(node.Data, MemoryName));
 
     /// <summary>Saves the number of patients and the key's fingerprint for the next start.</summary>
     /// <param name="folder">The node's data folder, which this process holds.</param>
@@ -74,9 +74,9 @@ public sealed class HospitalPatients
     public string Remember(string folder)
     {
         var heldOut = Loaded.Datasets.Sum(dataset => dataset.HeldOut);
-        var all = heldOut + Loaded.Datasets.Sum(dataset => dataset.Trained);
-        var before = MemoryOf(folder);
-        var change = (all - before?.Patients) switch
+        var total = heldOut + Loaded.Datasets.Sum(dataset => dataset.Trained);
+        var lastStart = MemoryOf(folder);
+        var change = (total - lastStart?.Patients) switch
         {
             null => "",
             0 => ", as many as at the last start",
@@ -88,7 +88,7 @@ public sealed class HospitalPatients
             if (_isNewKey)
                 HoldoutKeyFile.Write(Path.Combine(folder, KeyName), _key);
             PrivateFile.WriteAllText(Path.Combine(folder, MemoryName),
-                JsonSerializer.Serialize(new Memory(all, FingerprintOf(_key))));
+                JsonSerializer.Serialize(new StartRecord(total, FingerprintOf(_key))));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -96,47 +96,50 @@ public sealed class HospitalPatients
                 $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
                 folder, "Set node.data to a folder that this user may write."));
         }
-        return $"{all} patients are loaded{change}. {heldOut} of them are held out of training.";
+        return $"{total} patients are loaded{change}. {heldOut} of them are held out of training.";
     }
 
-    // With another key, the hospital would train on patients that earlier models were tested on. So the node only draws
+    // With another key, the hospital would train on the evaluation patients of earlier models. So the node only draws
     // a key at its first start, and only without a ledger. 'fedactors privacy create' makes the key that belongs to a
     // ledger.
-    private static byte[] KeyOf(HospitalNode plan, out bool isNew)
+    private static byte[] KeyOf(HospitalNode node, out bool isNew)
     {
-        var ledger = plan.Settings.Privacy?.Ledger;
-        var memory = MemoryOf(plan.Data);
-        var file = ledger is null ? Path.Combine(plan.Data, KeyName) : HoldoutKeyFile.BesideLedger(ledger);
-        var forget = memory?.Key is null ? "" : ", and record this with 'fedactors privacy new-population'";
+        var ledger = node.Settings.Privacy?.Ledger;
+        var lastStart = MemoryOf(node.Data);
+        var file = ledger is null ? Path.Combine(node.Data, KeyName) : HoldoutKeyFile.BesideLedger(ledger);
+        var recordingAdvice = lastStart?.Key is null ? "" : ", and record this with 'fedactors privacy new-population'";
         isNew = false;
         if (File.Exists(file))
         {
             var key = HoldoutKeyFile.Read(file);
-            return memory?.Key is null || memory.Key == FingerprintOf(key) ? key : throw Missing(
+            if (lastStart?.Key is null || lastStart.Key == FingerprintOf(key))
+                return key;
+            throw CreateKeyException(
                 "The holdout key differs from the key of the node's last start.",
-                $"Restore the earlier key from its backup. If that key is lost for good, keep the new one{forget}.");
+                $"Restore the earlier key from its backup. "
+                    + $"If that key is lost for good, keep the new one{recordingAdvice}.");
         }
-        isNew = ledger is null && memory?.Key is null;
+        isNew = ledger is null && lastStart?.Key is null;
         if (isNew)
             return HoldoutKeyFile.Draw();
-        throw Missing("The hospital's holdout key is missing.", ledger is not null && !File.Exists(ledger)
+        throw CreateKeyException("The hospital's holdout key is missing.", ledger is not null && !File.Exists(ledger)
             ? "Restore the ledger and the key from their backup. If no job has used these patients yet, run 'fedactors "
                 + "privacy create', which makes both files."
             : "Restore the file from its backup. If these patients never had a key, or it is lost for good, run "
-                + $"'fedactors privacy holdout-key --file {file}'{forget}.");
+                + $"'fedactors privacy holdout-key --file {file}'{recordingAdvice}.");
 
-        FaultException Missing(string what, string fix) => new(new Fault(HospitalFaults.HoldoutKeyMissing,
+        FaultException CreateKeyException(string what, string fix) => new(new Fault(HospitalFaults.HoldoutKeyMissing,
             $"{what} With another key, the hospital would train on patients that earlier "
                 + "models were tested on.", file, fix));
     }
 
     private static string FingerprintOf(byte[] key) => Digest.Of(key).ToString()[..16];
 
-    private static Memory? MemoryOf(string folder)
+    private static StartRecord? MemoryOf(string folder)
     {
         try
         {
-            return JsonSerializer.Deserialize<Memory>(File.ReadAllText(Path.Combine(folder, MemoryName)));
+            return JsonSerializer.Deserialize<StartRecord>(File.ReadAllText(Path.Combine(folder, MemoryName)));
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -145,11 +148,11 @@ public sealed class HospitalPatients
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
             // The file may have held a key's fingerprint. So only a person may decide to use another key.
-            return new Memory(null, "unknown");
+            return new StartRecord(null, "unknown");
         }
     }
 
     /// <param name="Patients">The number of patients at the last start; null if unknown.</param>
     /// <param name="Key">The fingerprint of the last holdout key; null if there never was one.</param>
-    private sealed record Memory(int? Patients, string? Key);
+    private sealed record StartRecord(int? Patients, string? Key);
 }

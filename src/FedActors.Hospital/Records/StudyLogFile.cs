@@ -14,7 +14,7 @@ namespace FedActors.Hospital.Records;
 //  Study log
 //      The folder "studies" holds the append-only file "book", with one line for each event.
 //  Writers:  the node, and the officer's commands. Each holds the folder's lock from its decision to its line.
-//  Readers:  look whether the file has grown, which costs one system call. So the node can look before every message,
+//  Readers:  check whether the file has grown, which costs one system call. So the node can check before every message,
 //            and a decision counts at once, without a restart.
 
 /// <summary>The <see cref="StudyLog"/> in a hospital's data folder.</summary>
@@ -106,7 +106,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
             lock (_writing)
             {
                 PrivateFile.MakeFolder(_folder);
-                using var held = FolderLock.WaitFor(_folder);
+                using var folderLock = FolderLock.WaitFor(_folder);
                 var studyLog = ReadOrThrow();
                 if (decide(studyLog) is not { } @event)
                     return;

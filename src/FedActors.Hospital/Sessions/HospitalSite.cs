@@ -28,7 +28,10 @@ public sealed record HospitalSite(
     /// <summary>Makes the protection of one job's vectors. Only a large simulation sets another one.</summary>
     public Func<ISumProtection> Protect { get; init; } = () => new SecureAggregationClient();
 
-    /// <summary>Lets the hospitals of one process fold each sum once. Only a simulation sets this.</summary>
+    /// <summary>
+    /// Lets the hospitals of one process share a job history, so that each aggregate is applied only once. Only a
+    /// simulation sets this.
+    /// </summary>
     public IJobHistoryCache? Folds { get; init; }
 
     /// <inheritdoc cref="HospitalPolicy.ReviewsResults"/>
@@ -103,7 +106,7 @@ public sealed record HospitalSite(
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
     public IReleaseRecord? Releases { get; init; }
 
-    /// <summary>Notices an old copy of the records. Null in a simulation, which has no disk.</summary>
+    /// <summary>Detects a rollback of the records. Null in a simulation, which has no disk.</summary>
     public RollbackDetector? RollbackDetector { get; init; }
 
     /// <summary>Records incidents. Null in a simulation, which has no officer.</summary>
@@ -115,7 +118,7 @@ public sealed record HospitalSite(
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;
 
-    /// <summary>Hears that a script or a network has failed, before the hospital leaves the round.</summary>
+    /// <summary>Called when a script or a network has failed, before the hospital leaves the round.</summary>
     public Action<Fault> OnFailed { get; init; } = _ => { };
 
     /// <summary>The limits on a job's updates, for a hospital without a policy. Null sets no limit.</summary>

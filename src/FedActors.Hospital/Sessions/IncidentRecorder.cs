@@ -108,10 +108,10 @@ public sealed class IncidentRecorder(
         }
     }
 
-    // A marker goes only after the study log has every failure.
+    // Writes the pending failures, and only then deletes the marker files, so that a crash loses no failure.
     private void Save()
     {
-        using var turn = _writing.EnterScope();
+        using var scope = _writing.EnterScope();
         if (_isClosed)
             return;
         if (!_hasFoundCrashes)
@@ -167,15 +167,15 @@ public sealed class IncidentRecorder(
     /// <summary>The time in which one round reads patients.</summary>
     public sealed class MonitoredDataAccess : IDisposable
     {
-        private readonly IncidentRecorder _watch;
+        private readonly IncidentRecorder _recorder;
         private readonly RoundId _id;
         private readonly DateTimeOffset _lateFrom;
         private readonly CancellationTokenRegistration _cancellation;
 
         internal MonitoredDataAccess(
-            IncidentRecorder watch, RoundId id, DateTimeOffset lateFrom, CancellationToken cancellationToken)
+            IncidentRecorder recorder, RoundId id, DateTimeOffset lateFrom, CancellationToken cancellationToken)
         {
-            _watch = watch;
+            _recorder = recorder;
             _id = id;
             _lateFrom = lateFrom;
             _cancellation = cancellationToken.Register(OnCancelled);
@@ -183,22 +183,22 @@ public sealed class IncidentRecorder(
 
         /// <summary>Makes the end of this reading an incident.</summary>
         /// <param name="cause">For the data officer. It contains no value of a patient.</param>
-        public void Fail(string cause) => _watch.Report(_id, DataAccessFailure.Error, cause);
+        public void Fail(string cause) => _recorder.Report(_id, DataAccessFailure.Error, cause);
 
         /// <summary>Returns when the study log has this reading's failure, or has refused it.</summary>
         public void Dispose()
         {
             _cancellation.Dispose();
-            _watch.End(_id.Job);
+            _recorder.End(_id.Job);
         }
 
         // The job may hang, so the record must not wait for its end. And this thread must not wait for the disk.
         private void OnCancelled()
         {
-            if (_watch.Now < _lateFrom)
+            if (_recorder.Now < _lateFrom)
                 return;
-            _watch.Report(_id, DataAccessFailure.MissedDeadline);
-            _ = Task.Run(_watch.TrySave);
+            _recorder.Report(_id, DataAccessFailure.MissedDeadline);
+            _ = Task.Run(_recorder.TrySave);
         }
     }
 }

@@ -11,14 +11,17 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Sessions;
 
-/// <summary>Brings a hospital's <see cref="JobHistory"/> up to the round that the hub asks about: from the job's start
-/// or from the hospital's own stored state, through each sum. It accepts a state from nobody.</summary>
+/// <summary>
+/// Brings a hospital's <see cref="JobHistory"/> up to the round that the hub asks about, by verifying and applying each
+/// aggregate. It starts from the job's beginning, or from a state that this hospital has stored. It never accepts a
+/// state from another party.
+/// </summary>
 internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 {
     // A hub that sends false sums again and again must not fill the release record.
     private const int MaxRejections = 10;
 
-    private readonly List<SignedLedgerHead> _heads = [];                        // not in the journal yet
+    private readonly List<SignedLedgerHead> _heads = [];
     private GlobalModel _formerModel = GlobalModel.None;
     private long _nominalPatients;
     private LastRelease? _last;
@@ -39,20 +42,21 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
     private bool IsStateDue => _unstoredBytes >= IJobStore.BytesBetweenStates && History is { CanBeStored: true };
 
-    /// <summary>Checks that the hub means the job that the hospital has approved, and takes what the hub adds.
+    /// <summary>
+    /// Checks that the hub's job is the approved job, and stores the hub's nominal number of patients.
     /// </summary>
-    public void Name(KeyProtocol.AnnouncementRequested wanted, SessionContext context)
+    public void Name(KeyProtocol.AnnouncementRequested request, SessionContext context)
     {
-        if (wanted.Job != context.Job.Hash)
+        if (request.Job != context.Job.Hash)
             throw new RoundRefusedException(DropReason.NotApproved, JobFaults.OfferNotSigned,
                 $"The hub's job is not the job that {context.Job.Author} signed.");
-        if (History is not null && wanted.NominalPatients != _nominalPatients)
+        if (History is not null && request.NominalPatients != _nominalPatients)
             throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The job has begun with another plan. Give it another name.");
         if (context.Site.Studies?.FindObstacle(context.Job.Job) is { } obstacle)
             throw new RoundRefusedException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
-        _nominalPatients = wanted.NominalPatients;
-        _isClosed = ClosedSubmissions.Contains(wanted.Submission, context);
+        _nominalPatients = request.NominalPatients;
+        _isClosed = ClosedSubmissions.Contains(request.Submission, context);
         _hasLastResult = null;
     }
 
@@ -79,8 +83,10 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
                 "The hub has closed this job, and its author has not submitted it again since.");
     }
 
-    /// <summary>Folds all that the hospital has. Returns what it must ask the hub for; null if it has reached the round
-    /// of the question.</summary>
+    /// <summary>
+    /// Applies all aggregates that are available locally. Returns the request for what is still missing, or null if the
+    /// history has reached the round of the question.
+    /// </summary>
     public IRoundAnswer? Reach(IRoundMessage question, SessionContext context)
     {
         var id = question.Id;
@@ -108,7 +114,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     public bool ExpectsStart(Payload file, SessionContext context) =>
         new StartWeights(_nominalPatients, context).Expects(file);
 
-    /// <summary>Folds the sums that the hospital has asked for.</summary>
+    /// <summary>Applies the aggregates that the hospital has requested.</summary>
     /// <param name="before">The round of the hub's question.</param>
     public void Update(RoundProtocol.Sums sums, int before, SessionContext context)
     {
@@ -127,12 +133,15 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         Begin(() => new StartWeights(_nominalPatients, context).TryBegin()!, context);
     }
 
-    /// <summary>Writes what no round waits for. A failure only makes the hub keep its sums for longer.</summary>
+    /// <summary>
+    /// Persists new ledger heads and, if due, the job's state. No round waits for this. After a failure, the hub only
+    /// retains its aggregates for longer.
+    /// </summary>
     public void Store(SessionContext context)
     {
         var others = _heads.Where(head => head.Hospital != context.Hospital);
-        if (context.Witness.NewsIn([.. others], context.Roster) is [_, ..] news)
-            context.Effects.Write(new LedgerHeadsSeen(news));
+        if (context.Witness.NewsIn([.. others], context.Roster) is [_, ..] newHeads)
+            context.Effects.Write(new LedgerHeadsSeen(newHeads));
         _heads.Clear();
         if (!IsStateDue)
             return;
@@ -161,11 +170,11 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         History = null;
     }
 
-    private static void RequireNotAhead(RoundId id, int own)
+    private static void RequireNotAhead(RoundId id, int reachedRound)
     {
-        if (own > id.Round)
+        if (reachedRound > id.Round)
             throw new RoundRefusedException(
-                new RoundRefusal(DropReason.Ahead, $"It has reached round {own} of this job."));
+                new RoundRefusal(DropReason.Ahead, $"It has reached round {reachedRound} of this job."));
     }
 
     private bool TryBegin(SessionContext context)
@@ -183,7 +192,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         Stored = History.Rounds.Count;
     }
 
-    // Whether another hospital of this process was ahead.
+    // In a simulation, hospitals share one history. Adopts that history, and returns true, if it is ahead.
     private bool TakeShared(SessionContext context)
     {
         if (context.Site.Folds?.Newest is not { } shared || shared.NextRound <= History!.NextRound)

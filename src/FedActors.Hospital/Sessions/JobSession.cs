@@ -24,8 +24,12 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     private readonly JobReplay _replay = new(protection, buffers);
     private readonly ProgressReporter _reporter = new();
     private readonly HashSet<FaultNumber?> _logged = [];
-    private Question? _waiting;                                                 // for sums, or for the job's start
-    private CachedVector? _kept;                                                  // the update, for a further attempt
+
+    // The hub's request that waits for missing aggregates, or for the job's starting model.
+    private Question? _waiting;
+
+    // The unmasked update, cached for another attempt of the same round.
+    private CachedVector? _kept;
     private Sent? _sent;
     private LentWords? _lent;
 
@@ -75,8 +79,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         IRoundMessage message => new Question(message, context.Sender),
         SessionRequest.Mask mask =>
             new Question(new RoundProtocol.Offered(mask.Offer, OfferStage.Usual), context.Sender),
-        SessionRequest.Repeat again =>
-            new Question(new RoundProtocol.Offered(again.Offer, OfferStage.Usual), context.Sender),
+        SessionRequest.Repeat repeat =>
+            new Question(new RoundProtocol.Offered(repeat.Offer, OfferStage.Usual), context.Sender),
         _ => null,
     };
 
@@ -87,9 +91,9 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             context.UseDisk(() => context.Site.RollbackDetector?.RequireCompared());
         switch (request)
         {
-            case KeyProtocol.AnnouncementRequested wanted:
-                _replay.Name(wanted, context);
-                protection.Exchange(wanted, _replay.FindLastRound(context), context);
+            case KeyProtocol.AnnouncementRequested requested:
+                _replay.Name(requested, context);
+                protection.Exchange(requested, _replay.FindLastRound(context), context);
                 break;
             case KeyProtocol.Members or KeyProtocol.AllKeys:
                 protection.Exchange((IRoundMessage)request, lastRound: 0, context);
@@ -106,13 +110,13 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             case RoundProtocol.Inbox or RoundProtocol.Survivors or RoundProtocol.UnmaskRequest:
                 Send(protection.Answer((IRoundMessage)request, context), context);
                 break;
-            case RoundProtocol.ModelRequested wanted:
-                var model = WarmStartResult.Pack(protection.RequireGeneration(wanted.Generation, context), context);
-                context.Reply(new RoundProtocol.ModelSent(wanted.Id, context.Hospital, model));
+            case RoundProtocol.ModelRequested requested:
+                var model = WarmStartResult.Pack(protection.RequireGeneration(requested.Generation, context), context);
+                context.Reply(new RoundProtocol.ModelSent(requested.Id, context.Hospital, model));
                 break;
-            case ResultProtocol.ReleaseRequested wanted:
+            case ResultProtocol.ReleaseRequested requested:
                 buffers.Clear();
-                context.Reply(ResultSigner.Release(wanted, context));
+                context.Reply(ResultSigner.Release(requested, context));
                 break;
             case RoundProtocol.AttemptClosed closed:
                 EndAttempt(closed.Id);
@@ -120,8 +124,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             case RoundProtocol.JobClosed closed:
                 EndJob(closed, context);
                 break;
-            case SessionRequest own:
-                Dispatch(own, context);
+            case SessionRequest sessionRequest:
+                Dispatch(sessionRequest, context);
                 break;
         }
     }
@@ -133,7 +137,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             case SessionRequest.Mask mask:
                 Mask(mask, context);
                 break;
-            case SessionRequest.Repeat again when _sent?.Offer == again.Offer.Hash:
+            case SessionRequest.Repeat repeat when _sent?.Offer == repeat.Offer.Hash:
                 context.Reply(_sent.Answer);
                 break;
             case SessionRequest.Repeat:
@@ -154,11 +158,13 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         }
     }
 
-    // A file with another length is not fetched. Its sum then fails the check.
+    // Applies the aggregates of earlier rounds, or first requests their download. A file of an unexpected length is not
+    // downloaded, and its aggregate then fails verification.
     private void ApplySums(RoundProtocol.Sums sums, Question waiting, SessionContext context)
     {
-        if (sums.GetPayload() is { IsInMemory: false } file && _replay.MeasureSum(sums.Rounds[0]) is { } length
-            && length == file.Length)
+        var payload = sums.GetPayload();
+        var expectedLength = payload.IsInMemory ? null : _replay.MeasureSum(sums.Rounds[0]);
+        if (expectedLength is { } length && length == payload.Length)
         {
             context.Effects.Send(context.Sender, new ExpectedFile(sums, length) { Buffers = buffers });
             return;
@@ -168,16 +174,19 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         Answer(waiting, context);
     }
 
+    // Begins the replay from the job's starting model, or first requests its download.
     private void ApplyStart(RoundProtocol.StartSent start, Question waiting, SessionContext context)
     {
         var key = protection.RequireGeneration(waiting.Generation, context);
-        if (!start.Start.IsInMemory && _replay.ExpectsStart(start.Start, context))
+        var payload = start.Start;
+        var needsDownload = !payload.IsInMemory && _replay.ExpectsStart(payload, context);
+        if (needsDownload)
         {
-            context.Effects.Send(context.Sender, new ExpectedFile(start, (int)start.Start.Length));
+            context.Effects.Send(context.Sender, new ExpectedFile(start, (int)payload.Length));
             return;
         }
 
-        _replay.Begin(start.Start, key, context);
+        _replay.Begin(payload, key, context);
         Answer(waiting, context);
     }
 
@@ -189,7 +198,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         var key = protection.RequireGeneration(question.Generation, context);
         _waiting = null;
         RequireRecordCapacity(context);
-        // The sum that comes now uses the memory of the last upload.
+        // End the previous attempt first, because the next aggregate reuses the buffer of its upload.
         if (_sent is not null && _sent.Answer.Id.IsBefore(message.Id))
             EndAttempt(_sent.Answer.Id);
         if (_replay.Reach(message, context) is { } request)
@@ -208,11 +217,12 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
             SignResult(question, history, key, context);
     }
 
-    // Each question can add an entry. The record itself counts them, because the hub can end a session.
-    private static void RequireRecordCapacity(SessionContext sessionContext)
+    // Each request can add an entry to the release record. The count comes from the record and not from this session,
+    // because the hub could reset a session's count by ending the session.
+    private static void RequireRecordCapacity(SessionContext context)
     {
-        if (sessionContext.UseDisk(
-            () => sessionContext.Site.Releases?.FindLast(sessionContext.JobName)) is { IsFull: true } last)
+        var last = context.UseDisk(() => context.Site.Releases?.FindLast(context.JobName));
+        if (last is { IsFull: true })
             throw new RoundRefusedException(DropReason.Refused, HospitalFaults.TooManyAttempts,
                 $"The hub has repeated its questions so often that the job has {last.Entries} entries in this "
                     + "hospital's release record.");
@@ -226,7 +236,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
                 ResultSigner.Expect(named, history, key, context),
             ResultProtocol.ResultOffered offered =>
                 ResultSigner.Judge(offered, history, key, protection.ChooseReleaseRule(history, context), context),
-            var wanted => ResultSigner.Propose(wanted.Id, history, key, context),
+            var requested => ResultSigner.Propose(requested.Id, history, key, context),
         };
         context.Effects.Send(question.Sender, answer);
         if (_replay.HasHeads)
@@ -280,7 +290,8 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
                 _kept = new CachedVector(history.NextRound, shape.Plan, vector);
             }
 
-            // After a crash, a program could compute another vector. Its rounds are long, so the write costs little.
+            // An external training program may compute a different update after a crash, so store this one. Its rounds
+            // are long, so the write costs little.
             if (history.Run.Limits.StartsProcess)
                 _kept = _kept!.Store(context);
             vector = CopyPadded(vector, shape.Bytes);
@@ -413,7 +424,7 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
         public Digest Generation => Message switch
         {
             RoundProtocol.Offered offered => offered.Offer.Generation,
-            ResultProtocol.ResultRequested wanted => wanted.Generation,
+            ResultProtocol.ResultRequested requested => requested.Generation,
             ResultProtocol.ResultOffered offered => offered.Generation,
             _ => default,
         };
@@ -422,6 +433,6 @@ internal sealed class JobSession(ISumProtection protection, JobBuffers buffers) 
     /// <summary>The first answer of the newest attempt. A repeated offer gets the same bytes.</summary>
     private sealed record Sent(Digest Offer, IRoundAnswer Answer);
 
-    /// <summary>The words of the newest upload, which the connection may still read.</summary>
+    /// <summary>The buffer of the newest upload, which the connection may still be reading.</summary>
     private sealed record LentWords(ByteString Words, BufferLease Loan);
 }

@@ -28,15 +28,17 @@ internal static class ResultSigner
     public static ResultProtocol.ResultProposed Propose(
         RoundId id, JobHistory history, SecretKey jobKey, SessionContext context)
     {
-        var own = history.Conclude(context.StudyHospitals);
-        // Another platform can have other last bits, and the hospitals that have signed accept no other bytes.
-        if (StoredResult.Read(context.JobName, context) is { } kept && JobOutcome.Parse(kept.Outcome) is { } signed
-            && own.FindDifference(signed) is null)
-            own = signed;
+        var local = history.Conclude(context.StudyHospitals);
+        // Prefer an equivalent outcome that was already signed. Floating-point results can differ in the last bits
+        // between platforms, and hospitals that have signed accept no other bytes.
+        if (StoredResult.Read(context.JobName, context) is { } stored && JobOutcome.Parse(stored.Outcome) is { } signed
+            && local.FindDifference(signed) is null)
+            local = signed;
         using var key = SecretKey.Draw(context.Random);
-        var bytes = own.ToBytes();
-        var room = OutcomePadding.Measure(history, bytes.Length);
-        var result = SealedResult.Pack(jobKey, history.Link, key, bytes, room, own.Fault is not null, context.Random);
+        var bytes = local.ToBytes();
+        var paddedLength = OutcomePadding.Measure(history, bytes.Length);
+        var result =
+            SealedResult.Pack(jobKey, history.Link, key, bytes, paddedLength, local.Fault is not null, context.Random);
         return new ResultProtocol.ResultProposed(id, context.Hospital, result);
     }
 
@@ -45,8 +47,8 @@ internal static class ResultSigner
         ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, SessionContext context)
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
-        var own = history.Conclude(context.StudyHospitals).ToBytes();
-        var length = Cipher.MeasurePadded(OutcomePadding.Measure(history, own.Length));
+        var local = history.Conclude(context.StudyHospitals).ToBytes();
+        var length = Cipher.MeasurePadded(OutcomePadding.Measure(history, local.Length));
         return offered.Result.Content.Length == length ? new ExpectedFile(offered, length) : throw RefuseResult();
     }
 
@@ -58,14 +60,14 @@ internal static class ResultSigner
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
         var bytes = ResultPart.Outcome.Decrypt(key, offered.Result.Content.Bytes);
         if (bytes is null || JobOutcome.Parse(bytes) is not { } proposed
-            || offered.Result.HasFailed != proposed.Fault is not null)
+            || offered.Result.HasFailed != (proposed.Fault is not null))
             throw RefuseResult();
 
         var claim = proposed.Claim(context.Authorization.Study, context.Job);
         var signed = FindSigned(claim, context);
         var difference = history.Conclude(context.StudyHospitals).FindDifference(proposed);
         var name = offered.Result.Name();
-        var kept = new StoredResult(context.Job.Hash, bytes, [])
+        var stored = new StoredResult(context.Job.Hash, bytes, [])
         {
             Sealed = name,
             Key = key.Span.ToArray(),
@@ -74,7 +76,7 @@ internal static class ResultSigner
             PaddedModelLength = history.MeasurePaddedModelLength(),
         };
         var answer = difference is null
-            ? Agree(claim, proposed, kept, signed, history, context)
+            ? Agree(claim, proposed, stored, signed, history, context)
             : Disagree(claim, difference, context);
         var sealedAnswer = ResultPart.Verdict.Encrypt(key, answer.ToBytes(), context.Random);
         var verdict = new SealedVerdict(context.Hospital, name, Agrees: difference is null, sealedAnswer);
@@ -84,37 +86,38 @@ internal static class ResultSigner
 
     /// <summary>Encrypts the key of a signed result to the study's researchers, once enough hospitals have signed.
     /// </summary>
-    public static ResultProtocol.Released Release(ResultProtocol.ReleaseRequested wanted, SessionContext context)
+    public static ResultProtocol.Released Release(ResultProtocol.ReleaseRequested request, SessionContext context)
     {
-        if (StoredResult.Read(context.JobName, context) is not { Key.Length: SecretKey.Size } kept
-            || kept.Sealed != wanted.Result)
+        if (StoredResult.Read(context.JobName, context) is not { Key.Length: SecretKey.Size } stored
+            || stored.Sealed != request.Result)
             throw new RoundRefusedException(
                 DropReason.Held, SumFaults.ResultHeld, "The hospital does not have this result.");
-        using var key = SecretKey.Copy(kept.Key);
-        if (kept.Hold is { } rule)
-            LiftHold(kept, rule, wanted.Verdicts, key, context).Write(context.JobName, context);
+        using var key = SecretKey.Copy(stored.Key);
+        if (stored.Hold is { } rule)
+            LiftHold(stored, rule, request.Verdicts, key, context).Write(context.JobName, context);
 
         var model = Payload.Empty;
-        if (wanted.WithModel
-            && WarmStartResult.Find(context.JobName, context) is { Result.WeightsSha256: not null } own)
+        if (request.WithModel
+            && WarmStartResult.Find(context.JobName, context) is { Result.WeightsSha256: not null } local)
         {
-            LargeObjectCollector.Collect(kept.PaddedModelLength);
-            var weights = own.ReadWeights(context).ToBytes();
-            model = Payload.Of(ResultPart.Model.Encrypt(key, weights.AsSpan(), context.Random, kept.PaddedModelLength));
+            LargeObjectCollector.Collect(stored.PaddedModelLength);
+            var weights = local.ReadWeights(context).ToBytes();
+            model =
+                Payload.Of(ResultPart.Model.Encrypt(key, weights.AsSpan(), context.Random, stored.PaddedModelLength));
         }
 
-        var boxes = WrappedKey.PackForAll(key, context.ListReaders(), context.Random);
-        return new ResultProtocol.Released(wanted.Id, context.Hospital, wanted.Result, boxes, model);
+        var wrappedKeys = WrappedKey.PackForAll(key, context.ListReaders(), context.Random);
+        return new ResultProtocol.Released(request.Id, context.Hospital, request.Result, wrappedKeys, model);
     }
 
     private static RoundRefusedException RefuseResult() => new(DropReason.Withdrew, SumFaults.SecaggMalformed,
         "The offered result cannot be opened, or belongs to other sums than this hospital has folded.");
 
     private static StoredResult LiftHold(
-        StoredResult kept, ReleaseRule rule, ImmutableArray<SealedVerdict> verdicts, SecretKey key,
+        StoredResult stored, ReleaseRule rule, ImmutableArray<SealedVerdict> verdicts, SecretKey key,
         SessionContext context)
     {
-        var agreeing = verdicts.Where(verdict => verdict.Agrees && verdict.Result == kept.Sealed)
+        var agreeing = verdicts.Where(verdict => verdict.Agrees && verdict.Result == stored.Sealed)
             .DistinctBy(verdict => verdict.Hospital)
             .Where(verdict => verdict.HasValidSignature(context.Roster, context.Job.Hash))
             .ToList();
@@ -124,7 +127,7 @@ internal static class ResultSigner
                 $"The result lacks signatures. These hospitals have not signed it: {string.Join(", ", missing)}.");
         var others = agreeing.Where(verdict => verdict.Hospital != context.Hospital)
             .Select(verdict => verdict.Open(key)?.ToBytes()).OfType<byte[]>();
-        return kept with { Hold = null, Answers = [kept.Answers[0], .. others] };
+        return stored with { Hold = null, Answers = [stored.Answers[0], .. others] };
     }
 
     // Null if the hospital has not signed this claim. Without differential privacy, it does not even compare a second
@@ -141,7 +144,7 @@ internal static class ResultSigner
             DropReason.NotApproved, StudyFaults.JobRunsOnce, "The hospital has signed another result of this job.");
     }
 
-    // The files come first. After a crash, they keep the hospital from signing another result.
+    // Writes the result to disk before answering, so that the hospital cannot sign another result after a crash.
     private static ResultAnswer Agree(
         ResultClaim claim, JobOutcome outcome, StoredResult result, StoredResult? signed, JobHistory history,
         SessionContext context)
@@ -183,8 +186,8 @@ internal static class ResultSigner
             DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
     }
 
-    private static ResultAnswer? FindOwn(StoredResult kept, SessionContext context) =>
-        ResultAnswer.Parse(kept.Answers[0]) is { } first && first.Hospital == context.Hospital ? first : null;
+    private static ResultAnswer? FindOwn(StoredResult stored, SessionContext context) =>
+        ResultAnswer.Parse(stored.Answers[0]) is { } first && first.Hospital == context.Hospital ? first : null;
 
     private static ResultAnswer Disagree(ResultClaim claim, string difference, SessionContext context)
     {

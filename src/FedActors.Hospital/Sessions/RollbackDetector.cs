@@ -11,10 +11,11 @@ using static FedActors.Protocol.Messages.WitnessProtocol;
 namespace FedActors.Hospital.Sessions;
 
 /// <summary>
-/// Invariant 7 at a hospital: an old disk undoes nothing. The keeper signs the heads of the study log and of the
-/// release record, and compares the records with each head that a witness shows. If they lack one, it marks the node as
-/// restored, which ends all approvals. It also remembers the other hospitals' heads. One keeper serves one start of the
-/// node. It waits for the disk, so only the agent's workers call its methods. Thread-safe.
+/// Detects that a hospital's disk was rolled back (invariant 7). It signs the heads of two hash chains, the study log
+/// and the release record, and compares the chains with each head that a witness (the hub or another hospital) sends
+/// back. If a chain lacks such a head, the node is marked as restored, which ends all approvals. It also acts as a
+/// witness for other hospitals. An instance serves one start of the node. Its methods block on the disk, so only the
+/// agent's workers call them. Thread-safe.
 /// </summary>
 /// <param name="site">It has studies and a release record.</param>
 /// <param name="remembered">The other hospitals' heads, as <see cref="Save"/> got them last.</param>
@@ -60,21 +61,21 @@ public sealed class RollbackDetector(
     /// <param name="shown">Null to announce the newest head unasked.</param>
     public Exchanged Exchange(HeadsShown? shown)
     {
-        using var turn = _gate.EnterScope();
+        using var scope = _gate.EnterScope();
         if (shown is not null)
         {
             Take(shown.Heads);
             _atHub = RecordWitness.Empty.Remember(shown.Heads.Take(RecordWitness.MaxHeads));
         }
-        var own = TrySign();
+        var localHead = TrySign();
         _hasHeard |= shown?.Complete == _run;
-        if (own is not null && _atHub.Of(site.Hospital).Exists(head => head.StudyLog == own.StudyLog))
-            OnWitnessed(own.StudyLog.Entries);
+        if (localHead is not null && _atHub.Of(site.Hospital).Exists(head => head.StudyLog == localHead.StudyLog))
+            OnWitnessed(localHead.StudyLog.Entries);
         // A job adds releases in each round. If each answer named them, the hub would show the new head to the other
         // hospitals, and these would answer with theirs, without end. So an answer repeats the last own head,
         // unless the study log has changed, or the hospital announces its head unasked.
-        if (shown is null || own?.StudyLog != _announced?.StudyLog)
-            _announced = own;
+        if (shown is null || localHead?.StudyLog != _announced?.StudyLog)
+            _announced = localHead;
         var heads = _others.ListAll().Where(_atHub.Lacks).Prepend(_announced).OfType<RecordHead>();
         var waiting = _hasHeard ? default : _run;
         return new Exchanged(new HeadsRemembered(site.Hospital, waiting, [.. heads.Take(RecordWitness.MaxHeads)]));
@@ -85,20 +86,25 @@ public sealed class RollbackDetector(
     /// <inheritdoc cref="RequireCompared" path="/exception"/>
     public RecordHead Receive(ImmutableArray<KeyEnvelope> envelopes)
     {
-        using var turn = _gate.EnterScope();
+        using var scope = _gate.EnterScope();
         foreach (var envelope in envelopes)
             Take(envelope.Heads.Take(RecordWitness.MaxRuns + 1));
         return Sign();
     }
 
     /// <summary>The heads for the envelope to one member of a key generation.</summary>
-    /// <param name="own">As <see cref="Sign"/> has returned it.</param>
+    /// <param name="localHead">As <see cref="Sign"/> has returned it.</param>
     /// <param name="members">Sorted.</param>
-    public ImmutableArray<RecordHead> Testify(RecordHead own, HospitalId receiver, ImmutableArray<HospitalId> members)
+    public ImmutableArray<RecordHead> Testify(
+        RecordHead localHead, HospitalId receiver, ImmutableArray<HospitalId> members)
     {
-        using var turn = _gate.EnterScope();
-        var theirs = LedgerWitness.Watched(site.Hospital, members).Contains(receiver) ? _others.Of(receiver) : [];
-        return LedgerWitness.Watched(receiver, members).Contains(site.Hospital) ? [own, .. theirs] : [.. theirs];
+        using var scope = _gate.EnterScope();
+        var receiverHeads = LedgerWitness.Watched(site.Hospital, members).Contains(receiver)
+            ? _others.Of(receiver)
+            : [];
+        return LedgerWitness.Watched(receiver, members).Contains(site.Hospital)
+            ? [localHead, .. receiverHeads]
+            : [.. receiverHeads];
     }
 
     /// <summary>Compares the records with the heads that a fault of the disk has left unchecked.</summary>
@@ -106,7 +112,7 @@ public sealed class RollbackDetector(
     /// <exception cref="FaultException">The records cannot be read, or the restore cannot be written.</exception>
     public RecordHead? RequireCompared()
     {
-        using var turn = _gate.EnterScope();
+        using var scope = _gate.EnterScope();
         return _unchecked.Count > 0 ? Sign() : _signed;
     }
 
@@ -114,7 +120,7 @@ public sealed class RollbackDetector(
     /// <inheritdoc cref="RequireCompared" path="/exception"/>
     public RecordHead Sign()
     {
-        using var turn = _gate.EnterScope();
+        using var scope = _gate.EnterScope();
         try
         {
             var head = CompareAndSign();
@@ -153,37 +159,38 @@ public sealed class RollbackDetector(
     // A former key may be stolen. So only the present key's heads count, or a thief could end all approvals.
     private void Take(IEnumerable<RecordHead> heads)
     {
-        var all = heads.Take(RecordWitness.MaxHeads).ToLookup(head => head.Hospital == site.Hospital);
-        foreach (var head in all[true].Where(head => !_unchecked.Exists(head.HasSameEnds)))
+        var headsByIsLocal = heads.Take(RecordWitness.MaxHeads).ToLookup(head => head.Hospital == site.Hospital);
+        foreach (var head in headsByIsLocal[true].Where(head => !_unchecked.Exists(head.HasSameEnds)))
         {
             if (_unchecked.Count < RecordWitness.MaxHeads && head.IsSignedBy(site.Security.Key.Public))
                 _unchecked.Add(head);
         }
 
-        var news = _others.NewsIn(all[false], site.Renewed().Security.Roster);
-        _others = _others.Remember(news);
-        if (_isUnsaved || !news.IsEmpty)
+        var newHeads = _others.NewsIn(headsByIsLocal[false], site.Renewed().Security.Roster);
+        _others = _others.Remember(newHeads);
+        if (_isUnsaved || !newHeads.IsEmpty)
             _isUnsaved = !Save(_others.ListAll());
     }
 
     // Files can also be replaced under a running node. So the last head of this run is always among the witnesses'.
     private RecordHead CompareAndSign()
     {
-        var decided = studyLog.ReadLinks();
-        var released = releases.ReadLinks();
+        var studyLogLinks = studyLog.ReadLinks();
+        var releaseLinks = releases.ReadLinks();
         var state = StudyLog.Read();
-        var lost = _unchecked.Append(_signed).OfType<RecordHead>()
-            .Where(head => !head.StudyLog.IsIn(decided) || !head.Releases.IsIn(released))
+        var lostHead = _unchecked.Append(_signed).OfType<RecordHead>()
+            .Where(head => !head.StudyLog.IsIn(studyLogLinks) || !head.Releases.IsIn(releaseLinks))
             .Where(head => !state.Excuses(head)).MaxBy(head => head.Rank());
-        if (lost is not null)
+        if (lostHead is not null)
         {
-            MarkRestored(lost, state, released.Count);
+            MarkRestored(lostHead, state, releaseLinks.Count);
             return CompareAndSign();
         }
 
         _unchecked.Clear();
         var head = new RecordHead(
-            site.Hospital, _run, state.Restore?.Generation ?? 0, Now, ChainHead.Of(decided), ChainHead.Of(released))
+            site.Hospital, _run, state.Restore?.Generation
+                ?? 0, Now, ChainHead.Of(studyLogLinks), ChainHead.Of(releaseLinks))
         {
             Decisions = state.Decisions,
             RulesAt = state.Rules.LastOrDefault()?.At ?? default,
@@ -194,22 +201,23 @@ public sealed class RollbackDetector(
         return _signed!;
     }
 
-    // The gap comes first. After a crash between the two writes, the study log still lacks its excuse.
-    private void MarkRestored(RecordHead lost, StudyLog state, int releasedEntries)
+    // Records the gap before the restore. After a crash between the two writes, the rollback is then detected again.
+    private void MarkRestored(RecordHead lostHead, StudyLog state, int releasedEntries)
     {
-        var lacksRules = lost.RulesAt != default && !state.Rules.Exists(rules => rules.At == lost.RulesAt);
-        var loss = new RollbackLoss(lost, state.Decisions, releasedEntries, lacksRules);
-        if (!ReferenceEquals(_lastGap, lost))
+        var lacksRules = lostHead.RulesAt != default && !state.Rules.Exists(rules => rules.At == lostHead.RulesAt);
+        var loss = new RollbackLoss(lostHead, state.Decisions, releasedEntries, lacksRules);
+        if (!ReferenceEquals(_lastGap, lostHead))
             site.Releases!.Append(ReleaseEntry.DescribeGap(loss.Describe()));
-        _lastGap = lost;
+        _lastGap = lostHead;
         StudyLog.Write(current =>
         {
             var jobs = current.Studies.SelectMany(study => study.Jobs).Select(job => job.Name);
             var finished = jobs.Where(job => site.Store.Read(job, JobFileKind.Result) is not null);
-            // The ledger has its own witnesses. Only a debt from an earlier restore stays.
+            // The ledger detects its rollbacks separately. Only carry over a reconciliation that an earlier restore
+            // requires.
             return new StudyEvent.Restored(Now, BackupAt: null, current.Restore?.LedgerRecord, [.. finished])
             {
-                Generation = current.ChooseGeneration(Now, lost.Generation),
+                Generation = current.ChooseGeneration(Now, lostHead.Generation),
                 Loss = loss,
             };
         });

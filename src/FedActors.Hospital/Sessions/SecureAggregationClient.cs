@@ -20,30 +20,30 @@ internal sealed class SecureAggregationClient : ISumProtection
 {
     private JobKeys? _keys;
 
-    // The hospitals whose newest Hello says that they review no result. The key file holds them too.
+    // The hospitals whose newest announcement says that they review no result. The key file holds them too.
     private ImmutableSortedSet<HospitalId> _automatic = [];
-    private Greeting? _greeting;
+    private Handshake? _greeting;
     private KeyGeneration? _generation;
     private GuardedAttempt? _guarded;
 
     public void Exchange(IRoundMessage message, int lastRound, SessionContext context)
     {
-        if (message is KeyProtocol.AnnouncementRequested wanted)
+        if (message is KeyProtocol.AnnouncementRequested request)
         {
-            context.Reply(Greet(wanted, lastRound, context));
+            context.Reply(Greet(request, lastRound, context));
             return;
         }
 
         // Connections repeat messages.
         if (message is KeyProtocol.AllKeys { Generation: var named } && named != _greeting?.Exchange.Sent?.Generation)
             return;
-        var greeting = _greeting ?? throw LackKeys();
+        var handshake = _greeting ?? throw LackKeys();
         try
         {
             if (message is KeyProtocol.Members members)
-                context.Reply(Answer(members, greeting, context));
+                context.Reply(Answer(members, handshake, context));
             else
-                Complete((KeyProtocol.AllKeys)message, greeting, context);
+                Complete((KeyProtocol.AllKeys)message, handshake, context);
         }
         catch (Exception e) when (e is FaultException or RoundRefusedException)
         {
@@ -82,11 +82,11 @@ internal sealed class SecureAggregationClient : ISumProtection
         EndAttempt();
         var cipher = new SumCipher(RequireGeneration(offer.Generation, context), offer, shape);
         var keys = _generation!.Use(offer, cipher);
-        var note = context.Job.Outline.HasNoise ? context.Site.SignLedgerHead() : null;
+        var ledgerHead = context.Job.Outline.HasNoise ? context.Site.SignLedgerHead() : null;
         var padded = Pad(vector, shape);
         if (!offer.IsGuarded)
-            return keys.MaskDirectly(padded, note);
-        _guarded = new GuardedAttempt(keys, padded, note, context.Random);
+            return keys.MaskDirectly(padded, ledgerHead);
+        _guarded = new GuardedAttempt(keys, padded, ledgerHead, context.Random);
         return _guarded.Deal;
     }
 
@@ -117,8 +117,8 @@ internal sealed class SecureAggregationClient : ISumProtection
         _guarded = null;
     }
 
-    // A hospital whose Hello this one has never seen counts as reviewing. The voters come from the first sum, because
-    // the results of all rounds share it.
+    // A hospital whose announcement this hospital has never seen counts as reviewing. The voters come from the first
+    // sum, because the results of all rounds share it.
     public ReleaseRule ChooseReleaseRule(JobHistory history, SessionContext context)
     {
         var reviewers = history.Hospitals.Except(_automatic);
@@ -149,45 +149,45 @@ internal sealed class SecureAggregationClient : ISumProtection
     }
 
     private KeyProtocol.AnnouncementSent Greet(
-        KeyProtocol.AnnouncementRequested wanted, int lastRound, SessionContext context)
+        KeyProtocol.AnnouncementRequested request, int lastRound, SessionContext context)
     {
-        if (_greeting?.Ticket != wanted.Ticket)
+        if (_greeting?.Ticket != request.Ticket)
         {
             EndGreeting();
             _keys ??= LoadKeys(context);
-            var head = context.Job.Outline.HasNoise ? ShowLedger(wanted, context) : null;
+            var head = context.Job.Outline.HasNoise ? ShowLedger(request, context) : null;
             var reviews = context.Site.ReviewsResults;
             var exchange = new KeyExchange(context.Site.ToSigner(), context.Job.Hash, lastRound, reviews, head);
-            _greeting = new Greeting(wanted.Ticket, exchange, context.Witness);
+            _greeting = new Handshake(request.Ticket, exchange, context.Witness);
         }
-        return new KeyProtocol.AnnouncementSent(wanted.Id, wanted.Ticket, _greeting.Exchange.Announcement);
+        return new KeyProtocol.AnnouncementSent(request.Id, request.Ticket, _greeting.Exchange.Announcement);
     }
 
     // The ledger must contain every head that this hospital has signed.
-    private static SignedLedgerHead ShowLedger(KeyProtocol.AnnouncementRequested wanted, SessionContext context)
+    private static SignedLedgerHead ShowLedger(KeyProtocol.AnnouncementRequested request, SessionContext context)
     {
         var rules = context.Site.Privacy;
         var refusal = rules?.ForRound(context.Site.Security.Key.Public) is { } privacy
-            ? privacy.Compare(wanted.Ledgers, context.Hospital)
+            ? privacy.Compare(request.Ledgers, context.Hospital)
             : rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing();
         if (refusal is not null)
             throw new RoundRefusedException(RoundRefusal.Of(refusal));
         return context.Site.SignLedgerHead()!;
     }
 
-    private KeyProtocol.Keys Answer(KeyProtocol.Members members, Greeting greeting, SessionContext context)
+    private KeyProtocol.Keys Answer(KeyProtocol.Members members, Handshake handshake, SessionContext context)
     {
         if (context.Site.RollbackDetector is { } rollbackDetector)
         {
-            var own = context.UseDisk(rollbackDetector.Sign);
-            greeting.Exchange.Testify = (receiver, all) => rollbackDetector.Testify(own, receiver, all);
+            var ownHead = context.UseDisk(rollbackDetector.Sign);
+            handshake.Exchange.Testify = (receiver, all) => rollbackDetector.Testify(ownHead, receiver, all);
         }
-        var keys = greeting.Exchange.Answer(members, context.StudyHospitals, _keys!, context.Site.ToSigner());
+        var keys = handshake.Exchange.Answer(members, context.StudyHospitals, _keys!, context.Site.ToSigner());
         if (!context.Job.Outline.HasNoise)
             return keys;
         foreach (var announcement in members.Announcements.Where(
             keyAnnouncement => keyAnnouncement.Hospital != context.Hospital))
-            CheckLedger(announcement, greeting.Witness, context.Roster);
+            CheckLedger(announcement, handshake.Witness, context.Roster);
         return keys;
     }
 
@@ -195,17 +195,17 @@ internal sealed class SecureAggregationClient : ISumProtection
     {
         var isShown = announcement.Ledger is { } head && head.Hospital == announcement.Hospital
             && head.IsSignedBy(roster.KeyOf(announcement.Hospital)!);
-        var ahead = witness.Against(announcement.Hospital, announcement.Ledger);
-        if (isShown && ahead is null)
+        var conflictingHead = witness.Against(announcement.Hospital, announcement.Ledger);
+        if (isShown && conflictingHead is null)
             return;
         var refusal = RoundRefusal.Of(DropReason.Withdrew, SumFaults.SecaggLedgerBehind,
             $"The privacy ledger of {announcement.Hospital} is missing, or lacks a record that this hospital has seen.");
-        throw new RoundRefusedException(refusal with { Ledger = ahead });
+        throw new RoundRefusedException(refusal with { Ledger = conflictingHead });
     }
 
-    private void Complete(KeyProtocol.AllKeys all, Greeting greeting, SessionContext context)
+    private void Complete(KeyProtocol.AllKeys all, Handshake handshake, SessionContext context)
     {
-        var generation = greeting.Exchange.Complete(all.Envelopes, _keys!, context.Site.ToSigner());
+        var generation = handshake.Exchange.Complete(all.Envelopes, _keys!, context.Site.ToSigner());
         EndGreeting();
         EndGeneration();
         context.Tell(new SessionNotification.NewGeneration());
@@ -227,20 +227,20 @@ internal sealed class SecureAggregationClient : ISumProtection
         }
 
         ImmutableArray<SignedLedgerHead> heads =
-            [.. generation.Announcements.Select(hello => hello.Ledger).OfType<SignedLedgerHead>()];
+            [.. generation.Announcements.Select(announcement => announcement.Ledger).OfType<SignedLedgerHead>()];
         if (context.Witness.NewsIn(
-            heads.RemoveAll(head => head.Hospital == context.Hospital), context.Roster) is [_, ..] news)
-            context.Effects.Write(new LedgerHeadsSeen(news));
+            heads.RemoveAll(head => head.Hospital == context.Hospital), context.Roster) is [_, ..] newHeads)
+            context.Effects.Write(new LedgerHeadsSeen(newHeads));
     }
 
     private JobKeys LoadKeys(SessionContext context)
     {
         var keys = new JobKeys();
-        if (context.Read(context.JobName, JobFileKind.Keys) is not [var secret, var automatic])
+        if (context.Read(context.JobName, JobFileKind.Keys) is not [var secret, var nonReviewingJson])
             return keys;
         keys.Import(secret);
         CryptographicOperations.ZeroMemory(secret);
-        _automatic = [.. OutcomeJson.Read<HospitalId[]>(automatic) ?? []];
+        _automatic = [.. OutcomeJson.Read<HospitalId[]>(nonReviewingJson) ?? []];
         return keys;
     }
 
@@ -278,7 +278,7 @@ internal sealed class SecureAggregationClient : ISumProtection
         _generation = null;
     }
 
-    /// <param name="Witness">As it was before this hospital's Hello. A head from another job's later round would make
-    /// the other Hellos look old.</param>
-    private sealed record Greeting(long Ticket, KeyExchange Exchange, LedgerWitness Witness);
+    /// <param name="Witness">As it was before this hospital's announcement. A head from another job's later round would
+    /// make the other announcements look old.</param>
+    private sealed record Handshake(long Ticket, KeyExchange Exchange, LedgerWitness Witness);
 }

@@ -10,8 +10,10 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Sessions;
 
-/// <summary>The released result of a job that a later job starts from. A hospital that lacks it imports it from
-/// another one. This is the only state that a hospital ever imports, so it needs the signatures of n_c + 1 hospitals.
+/// <summary>
+/// The released result of a job that a later job warm-starts from. A hospital that lacks the result imports it from
+/// another hospital. This is the only state that a hospital ever imports, so it must be signed by more hospitals than
+/// may collude.
 /// </summary>
 internal sealed class WarmStartResult
 {
@@ -40,9 +42,9 @@ internal sealed class WarmStartResult
     /// <summary>Null if the hospital has no released result of this job.</summary>
     public static WarmStartResult? Find(string job, SessionContext context)
     {
-        if (StoredResult.Read(job, context) is not { Hold: null } kept)
+        if (StoredResult.Read(job, context) is not { Hold: null } stored)
             return null;
-        return JobOutcome.Parse(kept.Outcome) is { Result: not null } outcome
+        return JobOutcome.Parse(stored.Outcome) is { Result: not null } outcome
             ? new WarmStartResult(job, outcome)
             : null;
     }
@@ -53,14 +55,16 @@ internal sealed class WarmStartResult
     {
         if (context.Job.Job.Terms.EarlierJob is not { } name || Find(name, context) is not { IsLast: true })
             return Payload.Empty;
-        var kept = StoredResult.Read(name, context)!;
-        var header = OutcomeJson.Write(kept.ToImport());
+        var stored = StoredResult.Read(name, context)!;
+        var header = OutcomeJson.Write(stored.ToImport());
         var weights = context.Read(name, JobFileKind.Model) is [var bytes] ? bytes : [];
         // Base64 makes four bytes of three.
-        var room = kept.Room / 3 * 4L + (kept.Answers.Length + 1) * BytesPerAnswer + kept.PaddedModelLength;
-        // JSON has no zero byte.
+        var paddedLength = stored.Room / 3 * 4L + (stored.Answers.Length + 1) * BytesPerAnswer
+            + stored.PaddedModelLength;
+        // A zero byte separates header and weights, because JSON contains no zero byte.
         byte[] packed = [.. header, 0, .. weights];
-        return Payload.Of(ResultPart.Start.Encrypt(jobKey, packed, context.Random, (int)Math.Min(room, int.MaxValue)));
+        return Payload.Of(
+            ResultPart.Start.Encrypt(jobKey, packed, context.Random, (int)Math.Min(paddedLength, int.MaxValue)));
     }
 
     /// <summary>Checks and keeps what another hospital has packed.</summary>
@@ -69,15 +73,15 @@ internal sealed class WarmStartResult
     {
         var terms = context.Job.Job.Terms;
         var bytes = ResultPart.Start.Decrypt(jobKey, packed.Bytes) ?? [];
-        var end = Array.IndexOf(bytes, (byte)0);
-        var kept = end < 0 ? null : OutcomeJson.Read<StoredResult>(bytes.AsSpan(0, end));
-        var weights = bytes.AsMemory(end + 1);
-        if (kept is null || !IsProven(kept, weights.Span, terms.StartFrom!, context))
+        var separatorIndex = Array.IndexOf(bytes, (byte)0);
+        var stored = separatorIndex < 0 ? null : OutcomeJson.Read<StoredResult>(bytes.AsSpan(0, separatorIndex));
+        var weights = bytes.AsMemory(separatorIndex + 1);
+        if (stored is null || !IsProven(stored, weights.Span, terms.StartFrom!, context))
             throw new RoundRefusedException(DropReason.Refused, SumFaults.SecaggStartUnknown,
                 $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
                 + "with enough signatures. A hospital that has it may be away or suspended.");
         context.Write(terms.EarlierJob!, JobFileKind.Model, weights);
-        kept.ToImport().Write(terms.EarlierJob!, context);
+        stored.ToImport().Write(terms.EarlierJob!, context);
     }
 
     /// <exception cref="RoundRefusedException">The hospital has lost the weights.</exception>
@@ -90,13 +94,13 @@ internal sealed class WarmStartResult
             DropReason.Refused, SumFaults.SecaggStartUnknown, $"This hospital has lost the model of job '{_job}'.");
     }
 
-    private static bool IsProven(StoredResult kept, ReadOnlySpan<byte> weights, string name, SessionContext context)
+    private static bool IsProven(StoredResult stored, ReadOnlySpan<byte> weights, string name, SessionContext context)
     {
-        if (JobOutcome.Parse(kept.Outcome) is not { Result: { } bytes } outcome)
+        if (JobOutcome.Parse(stored.Outcome) is not { Result: { } bytes } outcome)
             return false;
         var study = context.Authorization.Study;
-        var claim = ResultClaim.ComputeHash(study, kept.Job, Digest.Of(bytes), outcome.Model);
-        var signers = kept.Answers.Select(answer => ResultAnswer.Parse(answer)).OfType<ResultAnswer>()
+        var claim = ResultClaim.ComputeHash(study, stored.Job, Digest.Of(bytes), outcome.Model);
+        var signers = stored.Answers.Select(answer => ResultAnswer.Parse(answer)).OfType<ResultAnswer>()
             .Where(answer =>
                 answer.Verdict == ResultVerdict.Computed && answer.HasValidSignature(study, claim, context.Roster))
             .DistinctBy(answer => answer.Hospital).Count();

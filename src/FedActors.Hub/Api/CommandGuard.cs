@@ -30,7 +30,7 @@ public static class CommandGuard
 {
     private const int MaxValueLength = 200;
 
-    /// <summary>Does one action for <see cref="OperatorHub.Caller"/>.</summary>
+    /// <summary>Authorizes, audits and runs one action for <see cref="OperatorHub.Caller"/>.</summary>
     /// <param name="describe">Returns what the result adds to the action's object.</param>
     /// <exception cref="FaultException">FA-7206: the caller's role may not do this. FA-7098: the trail cannot be
     /// written. Or the action's own fault.</exception>
@@ -42,26 +42,26 @@ public static class CommandGuard
             UntrustedText.Safe(action.Object), "begun");
         if (FindRefusal(hub, action) is { } refusal)
         {
-            await AddAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
+            await WriteWithQuotaAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
             throw new FaultException(refusal);
         }
         if (action.IsJournaled)
-            await AddAsync(hub, entry);
+            await WriteWithQuotaAsync(hub, entry);
         T result;
         try
         {
             result = await run();
         }
-        catch (FaultException refused) when (IsOutcome(refused, action))
+        catch (FaultException refused) when (ShouldRecordRefusal(refused, action))
         {
             var outcome = entry with { Outcome = $"refused {refused.Faults[0].Code}" };
-            await (action.IsJournaled ? WriteAsync(hub, outcome) : AddAsync(hub, outcome));
+            await (action.IsJournaled ? WriteAsync(hub, outcome) : WriteWithQuotaAsync(hub, outcome));
             throw;
         }
         if (action.IsJournaled)
         {
-            var complete = $"{UntrustedText.Safe(describe?.Invoke(result) ?? "")} {entry.Object}".Trim();
-            await WriteAsync(hub, entry with { Object = complete, Outcome = "accepted" });
+            var fullObject = $"{UntrustedText.Safe(describe?.Invoke(result) ?? "")} {entry.Object}".Trim();
+            await WriteAsync(hub, entry with { Object = fullObject, Outcome = "accepted" });
         }
         return result;
     }
@@ -76,7 +76,7 @@ public static class CommandGuard
         IAsyncEnumerator<HubReply>? replies = null;
         try
         {
-            yield return await RunAsync(hub, action, StartAsync, reply => NameSubject(reply, action));
+            yield return await RunAsync(hub, action, StartAsync, reply => DescribeSubject(reply, action));
             while (await replies!.MoveNextAsync())
                 yield return replies.Current;
         }
@@ -118,7 +118,8 @@ public static class CommandGuard
             return new Fault(RuntimeFaults.RoleRefused,
                 $"The role {EnumNames.Of(caller.Role)} may not run '{action.Command}'.", caller.Name,
                 $"Use the identity of a person with one of these roles: {ListRoles(action)}.");
-        // An expired file may still name a revoked person. People can then only help to replace the file.
+        // An expired members file may still list a revoked person. So people may then run only the 'members' commands,
+        // which replace that file.
         if (caller == Caller.Machine || action.Command.StartsWith("members ", StringComparison.Ordinal))
             return null;
         return hub.Identity?.Members.CheckExpiry(hub.Clock.GetUtcNow());
@@ -126,16 +127,19 @@ public static class CommandGuard
 
     private static string ListRoles(HubAction action) => string.Join(", ", action.Roles.Select(EnumNames.Of));
 
-    // If the hub did not answer in time, a change may still take effect. Its entry stays "begun".
-    private static bool IsOutcome(FaultException refused, HubAction action)
+    // Whether the audit trail records this fault as the outcome of the action. A timeout is not recorded: the change
+    // may still take effect, so its entry stays "begun". A node that is not the leader records its refusal only for a
+    // journaled action, which has a "begun" entry to close.
+    private static bool ShouldRecordRefusal(FaultException refused, HubAction action)
     {
         if (refused.Faults[0].Number == RuntimeFaults.NodeNotLeading)
             return action.IsJournaled;
         return refused.Faults[0].Number != JobFaults.HubNotReady;
     }
 
-    // A person who floods the trail gets one last entry, and then only refusals until the hour ends.
-    private static async Task AddAsync(OperatorHub hub, TrailEntry entry)
+    // Writes an entry unless the caller has exceeded the hourly quota of audit entries. The first excess is recorded as
+    // a refusal. Each excess throws, until the hour ends.
+    private static async Task WriteWithQuotaAsync(OperatorHub hub, TrailEntry entry)
     {
         var count = hub.Caller == Caller.Machine ? 0 : hub.CountEntry(entry);
         if (UserQuota.CheckTrail(entry.Person, count) is not { } fault)
@@ -175,8 +179,8 @@ public static class CommandGuard
         return string.Join(' ', parts);
     }
 
-    // Only the hub's answer names the job or the study in a submitted file.
-    private static string NameSubject(HubReply reply, HubAction action)
+    // For a submitted file, the arguments do not contain the name of the job or study. Take it from the reply.
+    private static string DescribeSubject(HubReply reply, HubAction action)
     {
         if (action.Object.StartsWith("name=", StringComparison.Ordinal))
             return "";

@@ -33,7 +33,7 @@ internal static class JobCommands
             throw new FaultException(fault);
     }
 
-    // The researcher's program reads such a reason when it follows the job.
+    // The hub cannot read the reason of these faults. The researcher's client decrypts it while following the job.
     private static bool IsSealed(Fault fault) => fault.Number.IsAnyOf(SumFaults.EndedBySum, SumFaults.ReasonSealed);
 
     internal static async Task<HubReply> AbortAsync(
@@ -110,10 +110,10 @@ internal static class JobCommands
     {
         if (!job.Outline.HasNoise)
             return "none";
-        var promise = job.Outline.Guarantee;
+        var guarantee = job.Outline.Guarantee;
         if (job.Job.Terms.EarlierJob is { } earlier)
-            promise += $", plus all that the model of '{earlier}' reveals";
-        return promise;
+            guarantee += $", plus all that the model of '{earlier}' reveals";
+        return guarantee;
     }
 
     public static JobStatus Describe(SchedulerProtocol.JobView job, string reason)

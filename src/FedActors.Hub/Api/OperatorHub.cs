@@ -58,7 +58,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
 
-    /// <summary>Counts a new entry of the trail. Returns its person's entries at this node in its hour.</summary>
+    /// <summary>
+    /// Counts a new audit entry. Returns how many entries its person has caused at this node in that hour.
+    /// </summary>
     internal int CountEntry(TrailEntry entry)
     {
         var hour = entry.At.UtcTicks / TimeSpan.TicksPerHour;
@@ -79,7 +81,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         }
     }
 
-    /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
+    /// <summary>
+    /// The hub's current jobs and hospitals. Never falls back to the cached view, which may list a hospital that has
+    /// disconnected.
+    /// </summary>
     /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
     public async Task<SchedulerProtocol.View> CurrentViewAsync(CancellationToken cancellationToken)
     {
@@ -101,7 +106,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         // The hub hears of an approval only when it asks the hospitals.
         await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesRequested(), cancellationToken);
         job = ChooseJob((await ViewAsync(cancellationToken)).Jobs, job.Job.Name);
-        return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(closed) : job;
+        return job.Job.CheckReader(Caller.Key) is { } fault ? throw new FaultException(fault) : job;
     }
 
     /// <summary>Waits until the job has ended, or until it is time to show its progress again.</summary>
@@ -131,8 +136,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     {
         if (payload.IsInMemory)
             return payload;
-        var wanted = new SchedulerProtocol.BlobRequested(payload.File!.Value);
-        var found = await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancellationToken);
+        var request = new SchedulerProtocol.BlobRequested(payload.File!.Value);
+        var found = await AskAsync<BlobProtocol.Found>(request, ModelTimeout, cancellationToken);
         return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
     }
 
@@ -140,8 +145,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <exception cref="FaultException">FA-8129: the caller has no such study.</exception>
     public async Task<ImmutableArray<Digest>> ListMissingFilesAsync(string study, CancellationToken cancellationToken)
     {
-        var wanted = new SchedulerProtocol.MissingFilesRequested(study, Caller.Name);
-        return (await AskAsync<BlobProtocol.MissingBlobs>(wanted, ModelTimeout, cancellationToken)).Names;
+        var request = new SchedulerProtocol.MissingFilesRequested(study, Caller.Name);
+        return (await AskAsync<BlobProtocol.MissingBlobs>(request, ModelTimeout, cancellationToken)).Names;
     }
 
     /// <summary>Stores a file of a study's job. It passes through the disk, not through memory.</summary>
@@ -155,18 +160,18 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         var hash = new Digest(await SHA256.HashDataAsync(file, cancellationToken));
         file.Position = 0;
         // The store reads the file, so the file must stay open even if the sender leaves.
-        var keep = new SchedulerProtocol.KeepFile(study, Caller.Name, hash, file.Length, file);
-        await AskAsync<BlobProtocol.Stored>(keep, ModelTimeout, CancellationToken.None);
+        var request = new SchedulerProtocol.KeepFile(study, Caller.Name, hash, file.Length, file);
+        await AskAsync<BlobProtocol.Stored>(request, ModelTimeout, CancellationToken.None);
     }, cancellationToken);
 
     /// <summary>One part of a file of a study's job; empty if the hub lacks it.</summary>
     /// <exception cref="FaultException">FA-8129: the member has no such study.</exception>
     public async Task<ReadOnlyMemory<byte>> ReadFileAsync(
-        SchedulerProtocol.FilePartRequested wanted, CancellationToken cancellationToken)
+        SchedulerProtocol.FilePartRequested request, CancellationToken cancellationToken)
     {
         try
         {
-            return (await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancellationToken)).Bytes.AsMemory();
+            return (await AskAsync<BlobProtocol.Found>(request, ModelTimeout, cancellationToken)).Bytes.AsMemory();
         }
         catch (FaultException e) when (e.Faults[0].Number == FileFaults.BlobDamaged)
         {
@@ -192,47 +197,55 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         AskAsync<JobProtocol.JobRecords>(
             new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RecordsRequested()), cancellationToken);
 
-    // A person's uploads run one after the other. So she cannot take much disk.
+    // Runs each person's uploads one at a time, which limits the temporary disk space that a person can use.
     private async Task AcquireAsync(Func<Task> work, CancellationToken cancellationToken)
     {
-        var turn = _turns.GetOrAdd(Caller.Name, _ => new SemaphoreSlim(1));
-        await turn.WaitAsync(cancellationToken);
+        var uploadLock = _turns.GetOrAdd(Caller.Name, _ => new SemaphoreSlim(1));
+        await uploadLock.WaitAsync(cancellationToken);
         try
         {
             await work();
         }
         finally
         {
-            turn.Release();
+            uploadLock.Release();
         }
     }
 
     private static SchedulerProtocol.JobView ChooseJob(ImmutableArray<SchedulerProtocol.JobView> jobs, string? name)
     {
-        var found = name is not null
-            ? FindJob(jobs, name)
-            : jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
-                ?? jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
-        return found ?? throw new FaultException(new Fault(JobFaults.UnknownJob,
-            name is null ? "There is no job." : $"There is no job named '{name}'.", "",
-            jobs.IsEmpty ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
-                : $"The jobs are: {string.Join(", ", jobs.Select(job => job.Job.Name))}."));
+        if ((name is null ? FindDefaultJob(jobs) : FindJob(jobs, name)) is { } found)
+            return found;
+        var jobNames = string.Join(", ", jobs.Select(job => job.Job.Name));
+        var fix = jobs.IsEmpty
+            ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
+            : $"The jobs are: {jobNames}.";
+        throw new FaultException(new Fault(JobFaults.UnknownJob,
+            name is null ? "There is no job." : $"There is no job named '{name}'.", "", fix));
     }
+
+    private static SchedulerProtocol.JobView? FindDefaultJob(ImmutableArray<SchedulerProtocol.JobView> jobs) =>
+        jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
+            ?? jobs.FirstOrDefault(job => !job.Stage.IsOver())
+            ?? jobs.LastOrDefault();
 
     private static SchedulerProtocol.JobView? FindJob(ImmutableArray<SchedulerProtocol.JobView> jobs, string name)
     {
         if (jobs.FirstOrDefault(job => job.Job.Name == name) is { } named)
             return named;
-        var alike = jobs.Where(job => job.Job.Name.Split('.', 2)[^1] == name).ToList();
-        return alike.Count <= 1 ? alike.FirstOrDefault() : throw new FaultException(new Fault(JobFaults.UnknownJob,
+        var matches = jobs.Where(job => job.Job.Name.Split('.', 2)[^1] == name).ToList();
+        if (matches.Count <= 1)
+            return matches.FirstOrDefault();
+        throw new FaultException(new Fault(JobFaults.UnknownJob,
             $"Several studies have a job '{name}'.", "",
-            $"Write one of: {string.Join(", ", alike.Select(job => job.Job.Name))}."));
+            $"Write one of: {string.Join(", ", matches.Select(job => job.Job.Name))}."));
     }
 
-    // Every command finds its jobs in this view. So none can reach a job of another person's study.
+    // Removes the studies and jobs that the caller may not see. Every command looks up its job in this view.
     private SchedulerProtocol.View Restrict(SchedulerProtocol.View view)
     {
-        var newest = view.Studies.GroupBy(study => study.Plan.Name).ToDictionary(all => all.Key, all => all.Last());
+        var newest = view.Studies.GroupBy(study => study.Plan.Name)
+            .ToDictionary(versions => versions.Key, versions => versions.Last());
         var studies = view.Studies.RemoveAll(study => !Caller.MaySee(newest[study.Plan.Name]));
         var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
         var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study));

@@ -19,7 +19,7 @@ internal static class RoundCommands
         var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
         var records = await hub.RecordsAsync(job, cancellationToken);
         return new RoundListing(job.Job.Name,
-            [.. records.Committed.Select(RoundReport.Document)], [.. records.Failures.Select(RoundReport.Document)]);
+            [.. records.Committed.Select(RoundReport.ToReply)], [.. records.Failures.Select(RoundReport.ToReply)]);
     }
 
     public static async Task<HubReply> ShowAsync(
@@ -33,7 +33,7 @@ internal static class RoundCommands
                 $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
                 job.Job.Name,
                     $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
-        return RoundReport.Document(committed[round - 1]);
+        return RoundReport.ToReply(committed[round - 1]);
     }
 
     public static async Task<HubReply> ExplainAsync(
@@ -41,17 +41,17 @@ internal static class RoundCommands
     {
         var view = await hub.ViewAsync(cancellationToken);
         var job = ReviewFilter.RequireRounds(await hub.JobAsync(request.Job, cancellationToken));
-        var asked = request.Round;
+        var requestedRound = request.Round;
         // The rounds are in the database that has failed.
-        if (asked is null && !job.Stage.IsOver() && hub.Storage() is { } storage)
+        if (requestedRound is null && !job.Stage.IsOver() && hub.Storage() is { } storage)
             return RoundReport.Blocked(view, job, storage);
         var records = await hub.RecordsAsync(job, cancellationToken);
         var open = await hub.RoundAsync(job, cancellationToken);
         var newest = records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1);
-        var round = asked ?? open?.Id.Round ?? newest;
-        if (asked is not null && (round < 1 || round > records.Committed.Length + 1))
+        var round = requestedRound ?? open?.Id.Round ?? newest;
+        if (requestedRound is not null && (round < 1 || round > records.Committed.Length + 1))
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
-                $"Job '{job.Job.Name}' has no round '{asked}'.", job.Job.Name,
+                $"Job '{job.Job.Name}' has no round '{requestedRound}'.", job.Job.Name,
                 $"The job has committed {records.Committed.Length} rounds. The next round is "
                     + $"{records.Committed.Length + 1}."));
         return RoundReport.Explain(view, job, round, records, open);
@@ -61,25 +61,28 @@ internal static class RoundCommands
         OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var job = await hub.JobAsync(name, cancellationToken);
-        var committed = 0;
-        var failures = 0;
-        var told = "";
+        var shownRounds = 0;
+        var shownFailures = 0;
+        var lastStatusJson = "";
         DateTimeOffset? heldSince = null;
         while (true)
         {
             job = await hub.JobAsync(job.Job.Name, cancellationToken);
             var records = await hub.RecordsAsync(job, cancellationToken);
-            for (; failures < records.Failures.Length; failures++)
-                yield return RoundReport.Document(records.Failures[failures]);
-            heldSince = committed < records.Committed.Length ? heldSince ?? hub.Clock.GetUtcNow() : null;
+            for (; shownFailures < records.Failures.Length; shownFailures++)
+                yield return RoundReport.ToReply(records.Failures[shownFailures]);
+            if (shownRounds < records.Committed.Length)
+                heldSince ??= hub.Clock.GetUtcNow();
+            else
+                heldSince = null;
             var isHolding = hub.Caller.MayReadResults && job.Stage == JobStage.Running;
-            var shown = isHolding
+            var showableRounds = isHolding
                 ? CountReported(records, hub.Clock.GetUtcNow() - heldSince)
                 : records.Committed.Length;
-            if (shown > committed)
+            if (showableRounds > shownRounds)
                 heldSince = null;
-            for (; committed < shown; committed++)
-                yield return RoundReport.Document(records.Committed[committed]);
+            for (; shownRounds < showableRounds; shownRounds++)
+                yield return RoundReport.ToReply(records.Committed[shownRounds]);
             if (job.Stage.IsOver())
             {
                 var start = JobResults.FindUnfinishedStart(await hub.ViewAsync(cancellationToken), job);
@@ -88,24 +91,26 @@ internal static class RoundCommands
             }
             var open = await hub.RoundAsync(job, cancellationToken);
             var view = await hub.ViewAsync(cancellationToken);
-            var now = RoundReport.Now(view, job, open, hub.Storage());
-            var json = now.ToJson().GetRawText();
-            var isNews = json != told && (open is not null || !RoundReport.RunsFreely(view, job, hub.Storage()));
-            var isInOrder = committed >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > MaxHoldTime;
-            if (isInOrder && isNews)
+            var status = RoundReport.Now(view, job, open, hub.Storage());
+            var json = status.ToJson().GetRawText();
+            var hasChanged = json != lastStatusJson
+                && (open is not null || !RoundReport.RunsFreely(view, job, hub.Storage()));
+            var isInOrder = shownRounds >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > MaxHoldTime;
+            if (isInOrder && hasChanged)
             {
-                told = json;
-                yield return now;
+                lastStatusJson = json;
+                yield return status;
             }
             await hub.AwaitUpdatesAsync(job.Job.Name, cancellationToken);
         }
     }
 
-    // A researcher's line waits for the letter about its round. The last round has none: the result describes it.
-    private static int CountReported(JobProtocol.JobRecords records, TimeSpan? held)
+    // The number of rounds that a researcher may be shown now. A round is held back until its encrypted progress report
+    // arrives, or for at most MaxHoldTime. The last round has no report, because the result describes it.
+    private static int CountReported(JobProtocol.JobRecords records, TimeSpan? heldFor)
     {
         var reported = records.Progress.Select(progress => progress.Round).DefaultIfEmpty().Max();
-        var overdue = held > MaxHoldTime ? records.Committed.Length - 1 : 0;
+        var overdue = heldFor > MaxHoldTime ? records.Committed.Length - 1 : 0;
         return Math.Min(records.Committed.Length, Math.Max(reported, overdue));
     }
 }

@@ -16,7 +16,7 @@ internal static class RoundReport
     /// <summary>The job's open round, or the reason why the job waits.</summary>
     public static HubReply Now(
         SchedulerProtocol.View view, SchedulerProtocol.JobView job, RoundStatus? open, Fault? storage) =>
-        open is null ? Blocked(view, job, storage) : Document(open, view);
+        open is null ? Blocked(view, job, storage) : ToReply(open, view);
 
     /// <summary>The reason why a job waits.</summary>
     public static JobWaiting Blocked(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
@@ -26,9 +26,9 @@ internal static class RoundReport
         SchedulerProtocol.View view, SchedulerProtocol.JobView job, int round, JobProtocol.JobRecords records,
         RoundStatus? open)
     {
-        var committed = records.Committed.Select(Document).ElementAtOrDefault(round - 1);
-        var current = open?.Id.Round == round ? Document(open, view) : null;
-        var failures = records.Failures.Where(failure => failure.Id.Round == round).Select(Document);
+        var committed = records.Committed.Select(ToReply).ElementAtOrDefault(round - 1);
+        var current = open?.Id.Round == round ? ToReply(open, view) : null;
+        var failures = records.Failures.Where(failure => failure.Id.Round == round).Select(ToReply);
         var waits = current is null && !job.Stage.IsOver();
         return new RoundExplanation(
             job.Job.Name, JobCommands.Word(job.Stage), round, committed, current, [.. failures],
@@ -40,7 +40,7 @@ internal static class RoundReport
         };
     }
 
-    public static CommittedRound Document(CommittedSum record) => new()
+    public static CommittedRound ToReply(CommittedSum record) => new()
     {
         Job = record.Id.Job,
         Round = record.Id.Round,
@@ -48,22 +48,22 @@ internal static class RoundReport
         Iteration = record.Iteration,
         Guarded = record.IsGuarded,
         Included = Replies.ListNames(record.Included),
-        Dropped = [.. record.Dropped.Select(Document)],
+        Dropped = [.. record.Dropped.Select(ToReply)],
         BytesUp = record.BytesUp,
         BytesDown = record.BytesDown,
         DurationMs = record.Duration.TotalMilliseconds,
     };
 
-    public static FailedAttempt Document(FederationEvent.AttemptFailed failure) => new(
+    public static FailedAttempt ToReply(FederationEvent.AttemptFailed failure) => new(
         failure.Id.Job, failure.Id.Round, failure.Id.Attempt, failure.Number.Code(), failure.Reason,
-        [.. failure.Dropped.Select(Document)]);
+        [.. failure.Dropped.Select(ToReply)]);
 
-    private static OpenRound Document(RoundStatus open, SchedulerProtocol.View view) => new(
+    private static OpenRound ToReply(RoundStatus open, SchedulerProtocol.View view) => new(
         open.Id.Round, open.Id.Attempt, open.Phase.ToString(), open.OpenedAt, open.Deadline,
-        Replies.ListNames(open.Participants), Replies.ListNames(open.Ready), [.. open.Dropped.Select(Document)],
+        Replies.ListNames(open.Participants), Replies.ListNames(open.Ready), [.. open.Dropped.Select(ToReply)],
         ListAbsent(view));
 
-    private static DroppedHospital Document(Dropout drop) =>
+    private static DroppedHospital ToReply(Dropout drop) =>
         new(drop.Hospital.ToString(), drop.Phase.ToString(), drop.Reason.ToString(), drop.Detail, drop.Number?.Code());
 
     /// <summary>Why a job waits or how it ended. Empty while the job trains without problems.</summary>
@@ -97,9 +97,11 @@ internal static class RoundReport
             return $"Job {name} runs, or waits for its release. {RoundText.UnderReview}";
         if (job.Stage == JobStage.Running)
             return $"Job {name} is running.";
-        var lack = LackOfHospitals(view, job);
-        return lack ?? (job.Job.Reason.Length > 0 ? $"Job {name} waits: {job.Job.Reason}"
-            : $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.");
+        if (LackOfHospitals(view, job) is { } shortage)
+            return shortage;
+        if (job.Job.Reason.Length > 0)
+            return $"Job {name} waits: {job.Job.Reason}";
+        return $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.";
     }
 
     /// <summary>Whether nothing holds the job up. It still has no open round while it prepares the next one, and while

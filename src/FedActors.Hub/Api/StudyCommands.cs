@@ -22,15 +22,15 @@ internal static class StudyCommands
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
         var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(study),
             cancellationToken);
-        var shown = await ShowAsync(hub, new ShowStudy(name), cancellationToken);
-        return (StudyDetails)shown with { New = wasNew };
+        var details = await ShowAsync(hub, new ShowStudy(name), cancellationToken);
+        return (StudyDetails)details with { New = wasNew };
     }
 
     public static async Task<ResultState?> FindResultStateAsync(
         OperatorHub hub, JobTerms job, CancellationToken cancellationToken)
     {
         var study = (await AskStudiesAsync(hub, cancellationToken))
-            .FirstOrDefault(known => known.Study.Plan.Name == job.Study);
+            .FirstOrDefault(candidate => candidate.Study.Plan.Name == job.Study);
         return study is null ? null : Describe(study).FindResultState(job.FullName);
     }
 
@@ -67,7 +67,8 @@ internal static class StudyCommands
         OperatorHub hub, ShowStudy request, CancellationToken cancellationToken)
     {
         var studies = await AskStudiesAsync(hub, cancellationToken);
-        var view = studies.FirstOrDefault(known => known.Study.Plan.Name == request.Name) ?? throw new FaultException(
+        var view = studies.FirstOrDefault(candidate => candidate.Study.Plan.Name == request.Name)
+            ?? throw new FaultException(
             new Fault(JobFaults.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
         var jobs = (await hub.ViewAsync(cancellationToken))
@@ -101,15 +102,16 @@ internal static class StudyCommands
         var catalogue =
             await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogRequested(), cancellationToken);
         catalogue = catalogue with { Lists = [.. catalogue.Lists.Where(list => request.Includes(list.Hospital))] };
-        if (ListVersions(catalogue, request.Name) is not [var defaults, .. var others])
+        if (ListVersions(catalogue, request.Name) is not [var commonVersion, .. var others])
             throw new FaultException(new Fault(JobFaults.DatasetUnavailable,
                 $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));
-        var dictionary = DictionaryFile.Write(defaults.Columns);
+        var dictionary = DictionaryFile.Write(commonVersion.Columns);
         var notes =
             others.Select(other => UntrustedText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
-            + $"missing or declared otherwise: {string.Join(", ", ListDifferences(defaults, other))}.")).ToList();
+            + $"missing or declared otherwise: {string.Join(", ", ListDifferences(commonVersion, other))}.")).ToList();
         return new DatasetDetails(
-            request.Name, Replies.ListNames(defaults.Hospitals), dictionary, defaults.Columns, defaults.Signature,
+            request.Name, Replies.ListNames(commonVersion.Hospitals), dictionary, commonVersion.Columns,
+            commonVersion.Signature,
             [.. notes]);
     }
 
@@ -135,15 +137,15 @@ internal static class StudyCommands
             from dataset in list.Datasets.Where(dataset => dataset.Name == name).Take(1)
             group (list.Hospital, dataset.Columns, dataset.Signature) by string.Join(
                 '\n', dataset.Columns.Select(column => $"{column}").Order());
-        var versions = offers.Select(same => new DatasetVersion(
-            name, same.First().Columns, same.First().Signature, [.. same.Select(one => one.Hospital)]));
+        var versions = offers.Select(matches => new DatasetVersion(
+            name, matches.First().Columns, matches.First().Signature, [.. matches.Select(one => one.Hospital)]));
         return [.. versions.OrderByDescending(version => version.Hospitals.Length)];
     }
 
     private static IEnumerable<string> ListDifferences(DatasetVersion one, DatasetVersion other)
     {
         var columns = one.Columns.Concat(other.Columns).GroupBy(column => $"{column}");
-        return columns.Where(same => same.Count() == 1).Select(single => single.First().Name).Distinct();
+        return columns.Where(matches => matches.Count() == 1).Select(single => single.First().Name).Distinct();
     }
 
     /// <summary>The hospitals that declare a dataset alike.</summary>

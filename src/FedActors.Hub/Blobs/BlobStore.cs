@@ -31,10 +31,7 @@ public sealed class BlobStore : ReceiveActor
         _database = database;
         Receive<Put>(put => Store(put.Name, put.Owner, OpenBytes(put.Bytes)));
         Receive<PutFile>(put => Store(put.Name, put.Owner, put.Content));
-        Receive<Get>(get => Try(get.Name, isWrite: false, connection =>
-            Read(connection, get.Name) is { } bytes && Digest.Of(bytes) == get.Name
-                ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
-                : new Missing(get.Name)));
+        Receive<Get>(get => Try(get.Name, isWrite: false, connection => ReadVerified(connection, get.Name)));
         Receive<GetPart>(get => Try(get.Name, isWrite: false, connection => ReadPart(connection, get)));
         Receive<ListMissingBlobs>(list => Try(name: default, isWrite: false, connection =>
             new MissingBlobs([.. list.Owner.Needed.Except(ListOwned(connection, list.Owner).Select(Digest.Parse))])));
@@ -76,12 +73,17 @@ public sealed class BlobStore : ReceiveActor
         }
     }
 
+    private static object ReadVerified(DbConnection connection, Digest name) =>
+        Read(connection, name) is { } bytes && Digest.Of(bytes) == name
+            ? new Found(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
+            : new Missing(name);
+
     // Null if there is no such blob. The caller checks the hash.
     private static byte[]? Read(DbConnection connection, Digest name)
     {
-        using var measure =
+        using var lengthQuery =
             connection.Command("SELECT sum(length(bytes)) FROM blobs WHERE sha256 = @name", ("@name", name));
-        if (measure.ExecuteScalar() is not long length || length > Array.MaxLength)
+        if (lengthQuery.ExecuteScalar() is not long length || length > Array.MaxLength)
             return null;
         LargeObjectCollector.Collect(length);
         var bytes = new byte[length];
@@ -136,7 +138,8 @@ public sealed class BlobStore : ReceiveActor
         return _connection = _database.Connect();
     }
 
-    // Another job may have the same bytes.
+    // The table "models" records which journal owns which blob. A blob is deleted only when its last owner releases it,
+    // because another job may have stored the same bytes.
     private static void Delete(DbConnection connection, string journal, string name)
     {
         connection.Execute("DELETE FROM models WHERE journal = @journal AND sha256 = @name",
@@ -172,17 +175,17 @@ public sealed class BlobStore : ReceiveActor
 
     // This runs in the same transaction as the write to the blobs. So a server that refuses a former leader's write
     // also refuses this one.
-    private static void AddModel(DbConnection connection, OwnedBlobs models, Digest newest)
+    private static void AddModel(DbConnection connection, OwnedBlobs owner, Digest newest)
     {
         connection.Execute("INSERT INTO models (journal, sha256) VALUES (@journal, @name) ON CONFLICT DO NOTHING",
-            ("@journal", models.Journal), ("@name", newest));
-        DeleteOtherModels(connection, models with { Needed = models.Needed.Add(newest) });
+            ("@journal", owner.Journal), ("@name", newest));
+        DeleteOtherModels(connection, owner with { Needed = owner.Needed.Add(newest) });
     }
 
-    private static void DeleteOtherModels(DbConnection connection, OwnedBlobs models)
+    private static void DeleteOtherModels(DbConnection connection, OwnedBlobs owner)
     {
-        foreach (var name in ListOwned(connection, models).Except(models.Needed.Select(needed => $"{needed}")))
-            Delete(connection, models.Journal, name);
+        foreach (var name in ListOwned(connection, owner).Except(owner.Needed.Select(needed => $"{needed}")))
+            Delete(connection, owner.Journal, name);
     }
 
     private static string[] ListOwned(DbConnection connection, OwnedBlobs owner)

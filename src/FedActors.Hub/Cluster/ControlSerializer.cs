@@ -43,14 +43,7 @@ internal static class ControlSerializer
 
     // The serialized form of each type: its name, then its fields in this order.
     private static readonly FrozenDictionary<Type, (byte[] Name, ImmutableArray<Type> Fields)> Shapes =
-        Types.ToFrozenDictionary(type => type, type =>
-        {
-            var name = Encoding.UTF8.GetBytes(ShortNameOf(type));
-            return ((byte[])[ByName, .. BitConverter.GetBytes(name.Length), .. name], type
-                .GetFields(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)
-                .OrderBy(field => field.Name, StringComparer.Ordinal).Select(field => field.FieldType)
-                .ToImmutableArray());
-        });
+        Types.ToFrozenDictionary(type => type, DescribeShape);
 
     /// <exception cref="SerializationException">The message exceeds <see cref="MessageBytes"/>.</exception>
     public static byte[] Write(IControlMessage message)
@@ -70,11 +63,21 @@ internal static class ControlSerializer
         reason = null;
         if (bytes.Length > MessageBytes || !Types.Any(type => IsOne(bytes, type)))
             reason = $"{bytes.Length} bytes are not a control message.";
-        else if (Make(bytes) is IControlMessage made && made.IsValid())
-            message = made;
+        else if (Make(bytes) is IControlMessage deserialized && deserialized.IsValid())
+            message = deserialized;
         else
             reason = "The bytes are not a valid control message.";
         return reason is null;
+    }
+
+    private static (byte[] Name, ImmutableArray<Type> Fields) DescribeShape(Type type)
+    {
+        var name = Encoding.UTF8.GetBytes(ShortNameOf(type));
+        byte[] header = [ByName, .. BitConverter.GetBytes(name.Length), .. name];
+        var fieldTypes = type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)
+            .OrderBy(field => field.Name, StringComparer.Ordinal)
+            .Select(field => field.FieldType);
+        return (header, [.. fieldTypes]);
     }
 
     // Hyperion allocates up to two gigabytes for a length before it checks that the bytes exist. It also reads numbers,
@@ -111,9 +114,9 @@ internal static class ControlSerializer
 
     private static bool Skips(ref ReadOnlySpan<byte> bytes, long count)
     {
-        var isThere = count <= bytes.Length;
-        bytes = isThere ? bytes[(int)count..] : [];
-        return isThere;
+        var hasEnoughBytes = count <= bytes.Length;
+        bytes = hasEnoughBytes ? bytes[(int)count..] : [];
+        return hasEnoughBytes;
     }
 
     private static object? Make(byte[] bytes)

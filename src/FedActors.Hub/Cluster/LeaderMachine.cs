@@ -12,7 +12,7 @@ namespace FedActors.Hub.Cluster;
 /// <code>
 ///   Starting ─▶ Idle ─▶ Claiming ─▶ Reading ─▶ Serving ─▶ Stopping ─▶ Closing ─▶ Idle
 /// </code>
-/// A node without the turn goes back to Idle from Claiming and Reading, too. It has resigned only when it is there.
+/// A node that must resign also returns to Idle from Claiming and Reading. It confirms the resignation only in Idle.
 /// </summary>
 /// <param name="timeout">How long an operator waits for an answer.</param>
 internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
@@ -63,7 +63,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
     private sealed record CheckDue;
 
     // Requests that arrived before this time have timed out.
-    private sealed record Late;
+    private sealed record WaitExpired;
 
     private sealed record Request(object Message, Peer Sender);
 
@@ -107,13 +107,13 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
             case LeaderProtocol.Lead:
                 _hasTurn = true;
                 _isLate = false;
-                Effects.StartTimer(new Late(), timeout);
+                Effects.StartTimer(new WaitExpired(), timeout);
                 ClaimIfPossible();
                 break;
             case LeaderProtocol.Resign:
                 Resign(sender);
                 break;
-            case Late:
+            case WaitExpired:
                 _isLate = true;
                 RouteWaiting();
                 break;
@@ -131,8 +131,8 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
             case CheckDue:
                 Effects.Add(new ReadTerm());
                 break;
-            case TermRead newest:
-                OnTermRead(newest.Term);
+            case TermRead newestTerm:
+                OnTermRead(newestTerm.Term);
                 break;
             case JournalRead:
                 OnJournalRead(sender);
@@ -218,11 +218,11 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
 
     // The slow claim of a node that the cluster has replaced can end after this node's claim. Hospitals that have seen
     // that term refuse this node. Without hospitals, it may never write, and so never learn of it from a refusal.
-    private void OnTermRead(long? newest)
+    private void OnTermRead(long? newestTerm)
     {
         if (_phase != Phase.Serving)
             return;
-        if (newest > _term)
+        if (newestTerm > _term)
             Effects.Add(new StopFormerLeader());
         else
             Effects.StartTimer(new CheckDue(), CheckInterval);
@@ -298,7 +298,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
     private void Route(Request request)
     {
         var hasNoDeadline = request.Message is LeaderProtocol.WhenLeading or SchedulerProtocol.WhenEnded;
-        var mayWait = hasNoDeadline || _hasTurn && !_isLate;
+        var mayWait = hasNoDeadline || (_hasTurn && !_isLate);
         if (_phase == Phase.Serving && request.Message is LeaderProtocol.WhenLeading)
             Effects.Send(request.Sender, new LeaderProtocol.Leading(_term));
         else if (_phase == Phase.Serving)

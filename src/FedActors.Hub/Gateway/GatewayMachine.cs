@@ -14,9 +14,10 @@ using FedActors.Runtime.Transport;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// The hub's end of the <see cref="SessionProtocol"/>. Each hospital has a mailbox here. A hospital can send only
-/// messages that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes
-/// each answer to the actor that asked this hospital. Each such actor has one conversation, and they count from 1.
+/// The hub's end of the <see cref="SessionProtocol"/>. It queues the messages for each hospital in a mailbox, which the
+/// hospital long-polls. A hospital can send only <see cref="IFromHospital"/> messages that it has signed. Each hub
+/// actor that sends messages gets a <i>conversation</i> number, counted from 1. A hospital's answer carries that
+/// number, by which the gateway routes it back to the actor.
 /// </summary>
 internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 {
@@ -91,7 +92,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     /// <summary>The size limit of a message from a hospital. Its keys for the largest study fit.</summary>
     public const int MessageBytes = 2 << 20;
 
-    /// <summary>The gateway takes at most this many pieces from one question. The hospital sends the rest again. So a
+    /// <summary>The gateway takes at most this many envelopes from one post. The hospital sends the rest again. So a
     /// question costs few checks of signatures, and the other hospitals get their turn.</summary>
     public const int PiecesAtOnce = 8;
 
@@ -152,8 +153,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             case Tick:
                 DetectSilent();
                 break;
-            case SendToHospital say when IsOpen:
-                Tell(say.Hospital, ConversationOf(sender), say.Message);
+            case SendToHospital send when IsOpen:
+                Tell(send.Hospital, ConversationOf(sender), send.Message);
                 break;
             case AllowFiles allowed:
                 Effects.Add(allowed);
@@ -176,8 +177,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             case SessionProtocol.Posted posted:
                 Take(posted, sender);
                 break;
-            case SessionProtocol.MailRequested wanted:
-                HandOut(wanted, sender);
+            case SessionProtocol.MailRequested request:
+                HandOut(request, sender);
                 break;
         }
     }
@@ -193,8 +194,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     private void OnClose(Peer sender)
     {
-        foreach (var box in _boxes.Values)
-            Reply(box, new SessionProtocol.NotLeading());
+        foreach (var mailbox in _boxes.Values)
+            Reply(mailbox, new SessionProtocol.NotLeading());
         Forget();
         _hospitals = null;
         _acceptor = null;
@@ -215,10 +216,10 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             Hospitals.RecordVersion(hello.Hospital, hello.Version);
         if (ProtocolVersion.Check($"{hello.Hospital}", hello.Protocol) is { } mismatch)
         {
-            var box = BoxOf(hello.Hospital);
-            if (mismatch != box.VersionLogged)
-                Log(box.Lines, Severity.Warning, "{Fault}", mismatch);
-            box.VersionLogged = mismatch;
+            var mailbox = BoxOf(hello.Hospital);
+            if (mismatch != mailbox.VersionLogged)
+                Log(mailbox.Lines, Severity.Warning, "{Fault}", mismatch);
+            mailbox.VersionLogged = mismatch;
             Effects.Send(sender, new SessionProtocol.VersionRefused(ProtocolVersion.Current));
             return;
         }
@@ -234,56 +235,56 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     {
         if (identity.Roster.KeyOf(posted.Hospital) is not { } key)
             return;
-        var box = BoxOf(posted.Hospital);
-        foreach (var piece in posted.Messages.Take(PiecesAtOnce))
+        var mailbox = BoxOf(posted.Hospital);
+        foreach (var envelope in posted.Messages.Take(PiecesAtOnce))
         {
-            if (piece.Hospital != posted.Hospital)
+            if (envelope.Hospital != posted.Hospital)
                 return;
-            if (box.End?.Session != piece.Session)
+            if (mailbox.End?.Session != envelope.Session)
             {
-                if (!TryAttach(box, piece, key))
+                if (!TryAttach(mailbox, envelope, key))
                 {
-                    Effects.Send(sender, new SessionProtocol.Broken(piece.Session));
+                    Effects.Send(sender, new SessionProtocol.Broken(envelope.Session));
                     return;
                 }
                 continue;
             }
-            switch (box.End.Open(piece))
+            switch (mailbox.End.Open(envelope))
             {
                 case SessionStep.Whole whole:
-                    Receive(posted.Hospital, box);
+                    Receive(posted.Hospital, mailbox);
                     Read(posted.Hospital, whole);
                     break;
                 case SessionStep.Known:
-                    Receive(posted.Hospital, box);
+                    Receive(posted.Hospital, mailbox);
                     break;
                 case SessionStep.SessionRefused refused:
                     LogRefusal(posted.Hospital, refused.Reason);
                     return;
                 case SessionStep.SessionBroken broken:
-                    Log(box.Lines, Severity.Info, "{Hospital} must start a new session: {Reason}",
+                    Log(mailbox.Lines, Severity.Info, "{Hospital} must start a new session: {Reason}",
                         posted.Hospital, broken.Reason);
-                    box.Outbox.Restart(null);
-                    Effects.Send(sender, new SessionProtocol.Broken(piece.Session));
+                    mailbox.Outbox.Restart(null);
+                    Effects.Send(sender, new SessionProtocol.Broken(envelope.Session));
                     return;
             }
         }
-        Effects.Send(sender, new SessionProtocol.Acknowledged(box.End?.Heard ?? 0));
+        Effects.Send(sender, new SessionProtocol.Acknowledged(mailbox.End?.Heard ?? 0));
     }
 
-    private bool TryAttach(Mailbox box, SessionProtocol.Envelope piece, SigningPublicKey key)
+    private bool TryAttach(Mailbox mailbox, SessionProtocol.Envelope envelope, SigningPublicKey key)
     {
-        if (_acceptor!.Begin(piece, key, MessageBytes) is not { } end)
+        if (_acceptor!.Begin(envelope, key, MessageBytes) is not { } end)
             return false;
-        if (box.End is not null && box.Losses.Add(piece.Hospital, Now) is { } twins)
-            Effects.Warn("{Fault}", twins);
-        Reply(box, new SessionProtocol.Mail([]));
-        box.Outbox.Restart(end);
-        box.IsAway = false;
-        box.LostAt = null;
-        box.VersionLogged = null;
-        Hospitals.Receive(piece.Hospital);
-        Log(box.Lines, Severity.Info, "{Hospital} is attached", piece.Hospital);
+        if (mailbox.End is not null && mailbox.Losses.Add(envelope.Hospital, Now) is { } duplicateNodeFault)
+            Effects.Warn("{Fault}", duplicateNodeFault);
+        Reply(mailbox, new SessionProtocol.Mail([]));
+        mailbox.Outbox.Restart(end);
+        mailbox.IsAway = false;
+        mailbox.LostAt = null;
+        mailbox.VersionLogged = null;
+        Hospitals.Receive(envelope.Hospital);
+        Log(mailbox.Lines, Severity.Info, "{Hospital} is attached", envelope.Hospital);
         return true;
     }
 
@@ -302,8 +303,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     {
         if (message is not ICarriesPayload carrier)
             Effects.Send(requester.Actor, message);
-        else if (carrier.GetPayload() is { IsInMemory: true, IsLarge: false } small)
-            Effects.Send(requester.Actor, carrier.With(Payload.Of(small.Bytes)));
+        else if (carrier.GetPayload() is { IsInMemory: true, IsLarge: false } inlinePayload)
+            Effects.Send(requester.Actor, carrier.With(Payload.Of(inlinePayload.Bytes)));
         else
             Effects.Add(new AwaitFile(hospital, conversation, carrier, requester.Actor)
             {
@@ -339,54 +340,54 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     // A flood must not fill the disk. The reason can quote the message.
     private void LogRefusal(HospitalId hospital, string reason)
     {
-        var box = BoxOf(hospital);
-        if (Now - box.RefusalLogged < Interval)
+        var mailbox = BoxOf(hospital);
+        if (Now - mailbox.RefusalLogged < Interval)
             return;
-        box.RefusalLogged = Now;
+        mailbox.RefusalLogged = Now;
         Effects.Warn("A message in the name of {Hospital} is refused: {Reason}", hospital, UntrustedText.Safe(reason));
     }
 
-    private void HandOut(SessionProtocol.MailRequested wanted, Peer sender)
+    private void HandOut(SessionProtocol.MailRequested request, Peer sender)
     {
-        if (identity.Roster.KeyOf(wanted.Hospital) is not { } key)
+        if (identity.Roster.KeyOf(request.Hospital) is not { } key)
             return;
-        var box = BoxOf(wanted.Hospital);
-        if (box.End?.Session != wanted.Session)
+        var mailbox = BoxOf(request.Hospital);
+        if (mailbox.End?.Session != request.Session)
         {
-            Effects.Send(sender, new SessionProtocol.Broken(wanted.Session));
+            Effects.Send(sender, new SessionProtocol.Broken(request.Session));
             return;
         }
-        if (!key.Verifies(wanted.Statement(), wanted.Signature))
+        if (!key.Verifies(request.Statement(), request.Signature))
         {
-            LogRefusal(wanted.Hospital, "Its signature is wrong.");
+            LogRefusal(request.Hospital, "Its signature is wrong.");
             return;
         }
-        Receive(wanted.Hospital, box);
-        Hospitals.RecordVersion(wanted.Hospital, wanted.Version);
-        box.Outbox.Heard(wanted.Heard);
+        Receive(request.Hospital, mailbox);
+        Hospitals.RecordVersion(request.Hospital, request.Version);
+        mailbox.Outbox.Heard(request.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
-        Reply(box, new SessionProtocol.Mail([]));
-        var wait = TimeSpan.FromTicks(Math.Clamp(wanted.Wait.Ticks, 0, Hospitals.Timeout.Ticks / 2));
-        box.Poll = new Poll(sender, wanted, Now + wait);
-        box.LastReader = sender;
-        SendReady(box);
+        Reply(mailbox, new SessionProtocol.Mail([]));
+        var wait = TimeSpan.FromTicks(Math.Clamp(request.Wait.Ticks, 0, Hospitals.Timeout.Ticks / 2));
+        mailbox.Poll = new Poll(sender, request, Now + wait);
+        mailbox.LastReader = sender;
+        SendReady(mailbox);
     }
 
-    private void SendReady(Mailbox box)
+    private void SendReady(Mailbox mailbox)
     {
-        if (box.Poll is not null && box.Outbox.Batch() is { IsEmpty: false } messages)
-            SendMail(box, messages);
+        if (mailbox.Poll is not null && mailbox.Outbox.Batch() is { IsEmpty: false } messages)
+            SendMail(mailbox, messages);
     }
 
-    private void SendMail(Mailbox box, ImmutableArray<SessionProtocol.Envelope> messages) =>
-        Reply(box, new SessionProtocol.Mail(messages) { MembersVersion = identity.Roster.Version });
+    private void SendMail(Mailbox mailbox, ImmutableArray<SessionProtocol.Envelope> messages) =>
+        Reply(mailbox, new SessionProtocol.Mail(messages) { MembersVersion = identity.Roster.Version });
 
     /// <summary>Answers the hospital's open question, if there is one.</summary>
-    private void Reply(Mailbox box, IWireMessage answer)
+    private void Reply(Mailbox mailbox, IWireMessage answer)
     {
-        if (box.Poll is { } poll)
+        if (mailbox.Poll is { } poll)
             Effects.Send(poll.Reader, answer);
-        box.Poll = null;
+        mailbox.Poll = null;
     }
 
     private void Tell(HospitalId hospital, long conversation, IWireMessage message)
@@ -400,9 +401,9 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             message = OfferAsFile(hospital, carrier);
         else if (message is RoundProtocol.JobClosed closed)
             Effects.Add(new CloseJobFiles(closed.Id.Job));
-        var box = BoxOf(hospital);
-        box.Outbox.Add(conversation, Share(message));
-        SendReady(box);
+        var mailbox = BoxOf(hospital);
+        mailbox.Outbox.Add(conversation, Share(message));
+        SendReady(mailbox);
     }
 
     // A message is serialised once for each instance. So the equal messages of a broadcast must be one instance.
@@ -421,40 +422,40 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         return message.With(payload.WithoutBytes());
     }
 
-    private void Receive(HospitalId hospital, Mailbox box)
+    private void Receive(HospitalId hospital, Mailbox mailbox)
     {
         Hospitals.Receive(hospital);
-        if (box.IsAway)
-            Log(box.Lines, Severity.Info, "{Hospital} is back", hospital);
-        box.IsAway = false;
-        box.LostAt = null;
+        if (mailbox.IsAway)
+            Log(mailbox.Lines, Severity.Info, "{Hospital} is back", hospital);
+        mailbox.IsAway = false;
+        mailbox.LostAt = null;
     }
 
     // A proxy may have cut a connection that was only waiting. The hospital then asks again at once.
     private void OnDisconnected(Disconnected ended)
     {
-        if (!_boxes.TryGetValue(ended.Hospital, out var box))
+        if (!_boxes.TryGetValue(ended.Hospital, out var mailbox))
             return;
-        if (ReferenceEquals(ended.Question, box.Poll?.Question))
-            box.Poll = null;
-        if (box.Poll is null)
-            box.LostAt ??= Now;
+        if (ReferenceEquals(ended.Question, mailbox.Poll?.Question))
+            mailbox.Poll = null;
+        if (mailbox.Poll is null)
+            mailbox.LostAt ??= Now;
     }
 
     private void DetectSilent()
     {
-        foreach (var (hospital, box) in _boxes)
+        foreach (var (hospital, mailbox) in _boxes)
         {
-            if (Now >= box.Poll?.Until)
-                SendMail(box, []);
-            if (box.End is null || box.IsAway)
+            if (Now >= mailbox.Poll?.Until)
+                SendMail(mailbox, []);
+            if (mailbox.End is null || mailbox.IsAway)
                 continue;
-            var isCut = box.LostAt is { } lost && Now - lost >= Interval;
+            var isCut = mailbox.LostAt is { } lost && Now - lost >= Interval;
             if (!isCut && Now - Hospitals.LastHeard(hospital) <= Hospitals.Timeout)
                 continue;
-            box.IsAway = true;
+            mailbox.IsAway = true;
             Hospitals.Lose(hospital);
-            Log(box.Lines, Severity.Warning, "{Hospital} is away: {Reason}", hospital,
+            Log(mailbox.Lines, Severity.Warning, "{Hospital} is away: {Reason}", hospital,
                 isCut ? "its connection has ended" : $"the hub has not heard it for {Hospitals.Timeout}");
         }
     }
@@ -464,18 +465,18 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         foreach (var hospital in changed.Left)
         {
             _hospitals?.Forget(hospital);
-            if (!_boxes.Remove(hospital, out var box))
+            if (!_boxes.Remove(hospital, out var mailbox))
                 continue;
             Effects.Warn(
                 "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
-            Reply(box, new SessionProtocol.Broken(box.End?.Session ?? default));
+            Reply(mailbox, new SessionProtocol.Broken(mailbox.End?.Session ?? default));
             Effects.Add(new CloseHospitalFiles(hospital));
         }
         // All hospitals learn the new list at once.
-        foreach (var box in _boxes.Values)
-            SendMail(box, []);
+        foreach (var mailbox in _boxes.Values)
+            SendMail(mailbox, []);
         if (IsOpen && !changed.Left.IsEmpty)
-            Effects.Add(new KeepOnlyNodes([.. _boxes.Values.Select(box => box.LastReader)]));
+            Effects.Add(new KeepOnlyNodes([.. _boxes.Values.Select(mailbox => mailbox.LastReader)]));
     }
 
     private void Forget()
@@ -488,8 +489,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
 
     private long ConversationOf(Peer asker)
     {
-        if (_conversations.TryGetValue(asker, out var known))
-            return known;
+        if (_conversations.TryGetValue(asker, out var conversation))
+            return conversation;
         Effects.Add(new Watch(asker));
         _askers[++_lastConversation] = new Requester(asker, []);
         return _conversations[asker] = _lastConversation;
@@ -500,8 +501,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         if (!_conversations.Remove(asker, out var conversation))
             return;
         _askers.Remove(conversation);
-        foreach (var box in _boxes.Values)
-            box.Outbox.Close(conversation);
+        foreach (var mailbox in _boxes.Values)
+            mailbox.Outbox.Close(conversation);
     }
 
     private Mailbox BoxOf(HospitalId hospital) => _boxes.GetValueOrDefault(hospital) ?? (_boxes[hospital] = new());

@@ -7,26 +7,35 @@ using FedActors.Protocol.Payloads;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// The large payloads that travel between a hub and its hospitals. The SHA-256 of a file is its name. In each job, a
-/// hospital can read the last file that the hub has sent it, and the result that it shall sign. It can upload the file
-/// of its last message. The <see cref="HospitalGateway"/> says which these are. Thread-safe.
+/// Tracks the large payloads that a hub and its hospitals transfer as files. A file's name is its SHA-256. In each job,
+/// a hospital may download the last file that the hub has offered it, and the result that it must sign. It may upload
+/// the file of its last message. The <see cref="HospitalGateway"/> registers these files. Thread-safe.
 /// </summary>
-/// <param name="folder">Holds each incoming file that is not added as it arrives.</param>
+/// <remarks>
+/// In a <i>direct attempt</i> of a round, the hub adds each masked update to a <see cref="RunningSum"/> while the
+/// update arrives, one chunk at a time. The hospital's message carries a checksum for each chunk
+/// (<see cref="PieceChecksums"/>), so the hub can verify a chunk before adding it. Any other upload is buffered on
+/// disk until it is complete.
+/// </remarks>
+/// <param name="folder">The folder for uploads that are buffered on disk.</param>
 public sealed class HospitalFiles(string folder)
 {
+    /// <summary>The result of <see cref="TakeAsync"/> for an upload that the hub rejects.</summary>
+    public const long UploadRejected = -1;
+
     private readonly ConcurrentDictionary<string, JobFiles> _jobs = new();
     private volatile bool _isOpen;
 
     /// <summary>Whether this node leads the hub.</summary>
     public bool IsOpen => _isOpen;
 
-    /// <summary>How far the job's files have come, in bytes. Repeated bytes of one file do not count.</summary>
+    /// <summary>The bytes transferred for a job, in both directions. Retransmitted bytes count once.</summary>
     public long CountBytesMoved(string job) => _jobs.GetValueOrDefault(job)?.BytesMoved ?? 0;
 
-    /// <summary>This node leads the hub from now on.</summary>
+    /// <summary>Enables transfers, because this node has become the leader.</summary>
     public void Open() => _isOpen = true;
 
-    /// <summary>This node does not lead the hub. No file can be read or sent.</summary>
+    /// <summary>Ends all transfers, because this node is no longer the leader.</summary>
     public void Close()
     {
         _isOpen = false;
@@ -35,7 +44,7 @@ public sealed class HospitalFiles(string folder)
     }
 
     /// <summary>Lets the job's hospitals upload files of at most this length.</summary>
-    public void Allow(string job, long maxBytes) => OpenJob(job).MaxBytes = Math.Min(maxBytes, Array.MaxLength);
+    public void Allow(string job, long maxBytes) => GetOrAddJob(job).MaxBytes = Math.Min(maxBytes, Array.MaxLength);
 
     /// <summary>Ends the transfers of a job that has ended or pauses.</summary>
     public void CloseJob(string job)
@@ -62,14 +71,14 @@ public sealed class HospitalFiles(string folder)
     public Digest Offer(HospitalId hospital, ICarriesPayload message)
     {
         var payload = message.GetPayload().Name();
-        var job = OpenJob(message.Id.Job);
+        var job = GetOrAddJob(message.Id.Job);
         var offered = message is ResultProtocol.ResultOffered ? job.Results : job.Offered;
         if (offered.GetValueOrDefault(hospital)?.Payload.File != payload.File)
             offered[hospital] = new OfferedFile(payload);
         return payload.File!.Value;
     }
 
-    /// <summary>Opens a file; null if this hospital may not read it.</summary>
+    /// <summary>Opens a file for download; null if this hospital may not read it.</summary>
     public OutgoingFile? Find(HospitalId hospital, Digest name)
     {
         if (FindOffered(hospital, name)?.File.Payload is not { } payload)
@@ -79,7 +88,7 @@ public sealed class HospitalFiles(string folder)
         return new OutgoingFile(payload);
     }
 
-    /// <summary>Notes that a hospital got a file up to this byte.</summary>
+    /// <summary>Records that a hospital has downloaded a file up to this offset.</summary>
     public void NoteSent(HospitalId hospital, Digest name, long end)
     {
         if (FindOffered(hospital, name) is not var (job, file) || end <= file.Sent)
@@ -88,39 +97,50 @@ public sealed class HospitalFiles(string folder)
         file.Sent = end;
     }
 
-    /// <summary>Waits for the file that a hospital's message names. A repeated message continues its upload. Only the
-    /// gateway's thread calls this.</summary>
+    /// <summary>Registers the upload that a hospital's message announces. A repeated message resumes the upload. Only
+    /// the gateway's thread calls this method.</summary>
     /// <param name="deliver">Gets the message with its payload, on any thread.</param>
-    /// <param name="direct">For a message of a direct attempt: the number of the attempt's conversation. Such an upload
-    /// is added as it arrives. Any other file waits on the disk until it is whole.</param>
+    /// <param name="directAttemptId">The number by which the gateway identifies a direct attempt, and which selects the
+    /// running sum. Null if the upload belongs to no direct attempt.</param>
     /// <returns>False if the job allows no such file.</returns>
     public bool Expect(
-        HospitalId hospital, ICarriesPayload message, Action<ICarriesPayload> deliver, long? direct = null)
+        HospitalId hospital, ICarriesPayload message, Action<ICarriesPayload> deliver, long? directAttemptId = null)
     {
         var payload = message.GetPayload();
-        if (!_jobs.TryGetValue(message.Id.Job, out var job) || !payload.IsLarge || payload.Length > job.MaxBytes
-            || payload.File is null || !HasPieces(message, areNeeded: direct is not null))
+        if (!_jobs.TryGetValue(message.Id.Job, out var job))
             return false;
-        // The hospital has what it was sent, and the next sum needs the memory.
+        var isAllowedFile = payload.IsLarge && payload.Length <= job.MaxBytes && payload.File is not null;
+        if (!isAllowedFile)
+            return false;
+        if (!HasWellFormedChecksums(message, areRequired: directAttemptId is not null))
+            return false;
+
+        // An upload shows that the hospital has finished its download. Free that memory for the next sum.
         job.Offered.TryRemove(hospital, out _);
         RunningSum? sum = null;
-        if (direct is { } conversation && message is RoundProtocol.Upload upload)
-            sum = job.Sums.Find(conversation, upload, job.IsOffered);
+        if (directAttemptId is { } attemptId && message is RoundProtocol.Upload upload)
+            sum = job.Sums.Find(attemptId, upload, job.IsOffered);
         else
             job.Sums.DropEarlier();
-        var known = job.Uploads.GetValueOrDefault(hospital);
-        if (known?.TryRedirect(message, sum, deliver) == true)
+        var previousUpload = job.Uploads.GetValueOrDefault(hospital);
+        if (previousUpload?.TryRedirect(message, sum, deliver) == true)
             return true;
-        known?.End();
+        previousUpload?.End();
         job.Uploads[hospital] = new IncomingFile(hospital, message, sum, deliver, job.Move, folder);
         return true;
     }
 
-    /// <summary>Takes a hospital's bytes. The message is delivered when all are here, and have their SHA-256.</summary>
-    /// <param name="from">The first byte that the hospital is about to send.</param>
-    /// <param name="body">The bytes from there to the end of the file.</param>
-    /// <returns>Null if the whole file has arrived, or the byte from which the hospital must send instead. −1 if the
-    /// hub does not expect this file from this hospital, or if its bytes are not the named ones.</returns>
+    /// <summary>Receives an upload. Its message is delivered once the file is complete and verified.</summary>
+    /// <param name="from">The offset of the first byte that the hospital sends.</param>
+    /// <param name="body">The bytes from that offset to the end of the file.</param>
+    /// <returns>
+    /// <list type="bullet">
+    /// <item>Null: the file is complete.</item>
+    /// <item>Zero or more: the hospital must send again from this offset.</item>
+    /// <item><see cref="UploadRejected"/>: the hub does not expect this file from this hospital, or the bytes do not
+    /// match the file's hash.</item>
+    /// </list>
+    /// </returns>
     /// <exception cref="IOException">The connection or the disk failed. The hospital can continue from the first
     /// missing byte.</exception>
     public async Task<long?> TakeAsync(
@@ -128,17 +148,20 @@ public sealed class HospitalFiles(string folder)
     {
         var file = _jobs.Values.Select(job => job.Uploads.GetValueOrDefault(hospital))
             .FirstOrDefault(file => file?.Name == name);
-        return file is null ? -1 : await file.TakeAsync(from, body, cancellationToken);
+        return file is null ? UploadRejected : await file.TakeAsync(from, body, cancellationToken);
     }
 
-    private static bool HasPieces(ICarriesPayload message, bool areNeeded)
+    // Only a masked update has chunk checksums. They are optional outside a direct attempt.
+    private static bool HasWellFormedChecksums(ICarriesPayload message, bool areRequired)
     {
-        if (message is not RoundProtocol.Upload upload || upload.Pieces.Length == 0 && !areNeeded)
+        if (message is not RoundProtocol.Upload upload)
+            return true;
+        if (upload.Pieces.Length == 0 && !areRequired)
             return true;
         return upload.Vector.IsWellFormed && upload.Pieces.Length == PieceChecksums.Measure(upload.Vector.Words.Length);
     }
 
-    private JobFiles OpenJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());
+    private JobFiles GetOrAddJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());
 
     private (JobFiles Job, OfferedFile File)? FindOffered(HospitalId hospital, Digest name)
     {
@@ -157,8 +180,10 @@ public sealed class HospitalFiles(string folder)
 
         public ConcurrentDictionary<HospitalId, OfferedFile> Offered { get; } = new();
 
-        /// <summary>A hospital that is behind fetches the missing sums first. They must not replace the result that
-        /// waits for its signature.</summary>
+        /// <summary>
+        /// The results that wait for a signature. They are separate from <see cref="Offered"/>, because a hospital that
+        /// is behind first downloads the sums that it has missed.
+        /// </summary>
         public ConcurrentDictionary<HospitalId, OfferedFile> Results { get; } = new();
 
         public ConcurrentDictionary<HospitalId, IncomingFile> Uploads { get; } = new();
@@ -177,7 +202,7 @@ public sealed class HospitalFiles(string folder)
 
     private sealed record OfferedFile(Payload Payload)
     {
-        /// <summary>The farthest byte that the hospital got.</summary>
+        /// <summary>The highest offset that the hospital has downloaded.</summary>
         public long Sent { get; set; }
     }
 }

@@ -65,7 +65,9 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
             case GatewayMachine.AwaitFile file:
                 var asker = Host.Find(file.Asker);
                 var isAllowed = files.Expect(file.Hospital, file.Message,
-                    whole => asker.Tell(whole, ActorRefs.NoSender), direct: file.IsDirect ? file.Conversation : null);
+                    whole => asker.Tell(whole, ActorRefs.NoSender), directAttemptId: file.IsDirect
+                        ? file.Conversation
+                        : null);
                 OnReceive(new GatewayMachine.FileAwaited(file, isAllowed));
                 break;
             case GatewayMachine.KeepOnlyNodes keep:

@@ -55,7 +55,7 @@ public sealed class HospitalPort : IAsyncDisposable
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
     public const int MaxOfOneHospital = 16;
 
-    // Only a person may use HTTP/2. Her command watches a job, and fetches its letters on the same connection.
+    // Only a person may use HTTP/2. Her command watches a job, and fetches its progress reports on the same connection.
     private const int MaxRequestsOfOneConnection = 8;
 
     private const int MaxMessageLength = 1 << 17;
@@ -97,20 +97,8 @@ public sealed class HospitalPort : IAsyncDisposable
         _hub = services?.Hub;
         _admission = new PeerAuthorization(identity, _ => true, clock);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxRequestBodySize = MaxMessageLength;
-            // Reading, encrypting and sending a file then overlap.
-            kestrel.Limits.MaxResponseBufferSize = BufferBytes;
-            kestrel.Limits.RequestHeadersTimeout = Timeout;
-            kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(2);
-            kestrel.Limits.Http2.MaxStreamsPerConnection = MaxRequestsOfOneConnection;
-            kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(1000, 2 * Timeout);
-            // Each piece of a file has its own time limit. See SendFileAsync.
-            kestrel.Limits.MinResponseDataRate = null;
-            kestrel.Listen(listen, Secure);
-        });
+        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel => ConfigureServer(kestrel, listen));
         builder.WebHost.UseSockets(sockets =>
         {
             sockets.MaxWriteBufferSize = BufferBytes;
@@ -144,27 +132,29 @@ public sealed class HospitalPort : IAsyncDisposable
         string host, int port, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
         ILoggingAdapter log, PortServices? services = null, SslProtocols tls = SslProtocols.Tls13)
     {
-        var address = IPAddress.TryParse(host, out var known) ? known : (await Dns.GetHostAddressesAsync(host))[0];
+        var address = IPAddress.TryParse(host, out var parsedAddress)
+            ? parsedAddress
+            : (await Dns.GetHostAddressesAsync(host))[0];
         // Debian gives a machine's own name a loopback address, which no hospital can reach.
-        if (known is null && IPAddress.IsLoopback(address)
+        if (parsedAddress is null && IPAddress.IsLoopback(address)
             && !host.Contains("localhost", StringComparison.OrdinalIgnoreCase))
             address = IPAddress.Any;
-        var hospitals = new HospitalPort(
+        var hospitalPort = new HospitalPort(
             new IPEndPoint(address, port), identity, gateway, files, clock, log, services, tls);
         try
         {
-            await hospitals._web.StartAsync();
+            await hospitalPort._web.StartAsync();
         }
         catch
         {
-            await hospitals._web.DisposeAsync();
+            await hospitalPort._web.DisposeAsync();
             throw;
         }
-        hospitals.Port = new Uri(hospitals._web.Urls.Single()).Port;
-        log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hospitals.Port));
+        hospitalPort.Port = new Uri(hospitalPort._web.Urls.Single()).Port;
+        log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hospitalPort.Port));
         if (tls != SslProtocols.Tls13)
             log.Info("The hub uses TLS 1.2 on loopback, because this system has no TLS 1.3 server");
-        return hospitals;
+        return hospitalPort;
     }
 
     public async ValueTask DisposeAsync()
@@ -172,6 +162,21 @@ public sealed class HospitalPort : IAsyncDisposable
         // Hospitals keep requests open. Do not wait for them.
         await _web.StopAsync(new CancellationToken(canceled: true));
         await _web.DisposeAsync();
+    }
+
+    private void ConfigureServer(KestrelServerOptions kestrel, IPEndPoint listen)
+    {
+        kestrel.AddServerHeader = false;
+        kestrel.Limits.MaxRequestBodySize = MaxMessageLength;
+        // Reading, encrypting and sending a file then overlap.
+        kestrel.Limits.MaxResponseBufferSize = BufferBytes;
+        kestrel.Limits.RequestHeadersTimeout = Timeout;
+        kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(2);
+        kestrel.Limits.Http2.MaxStreamsPerConnection = MaxRequestsOfOneConnection;
+        kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(bytesPerSecond: 1000, gracePeriod: 2 * Timeout);
+        // Each chunk of a file has its own time limit. See SendFileAsync.
+        kestrel.Limits.MinResponseDataRate = null;
+        kestrel.Listen(listen, Secure);
     }
 
     private void Secure(ListenOptions listen)
@@ -188,8 +193,8 @@ public sealed class HospitalPort : IAsyncDisposable
                 ClientCertificateRequired = true,
                 ServerCertificateContext = _own.Newest,
                 CertificateChainPolicy = Certificates.PolicyOf(_identity.Members.Root),
-                RemoteCertificateValidationCallback = (_, shown, _, _) =>
-                    IsAdmitted(shown as X509Certificate2, context.Connection.RemoteEndPoint),
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                    IsAdmitted(certificate as X509Certificate2, context.Connection.RemoteEndPoint),
             }),
         });
         listen.Use(next => connection => LimitProvenAsync(next, connection));
@@ -198,23 +203,23 @@ public sealed class HospitalPort : IAsyncDisposable
     private async Task LimitUnprovenAsync(ConnectionDelegate next, ConnectionContext connection)
     {
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
-        using var place = _unproven.Enter(address, () =>
+        using var slot = _unproven.Enter(address, () =>
             Abort(connection, $"more than {MaxUnproven} connections have not shown a certificate yet"));
-        connection.Items[_unproven] = place;
+        connection.Items[_unproven] = slot;
         await next(connection);
     }
 
     private async Task LimitProvenAsync(ConnectionDelegate next, ConnectionContext connection)
     {
         ((IDisposable)connection.Items[_unproven]!).Dispose();
-        var shown = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
-        var peer = new Peer(Certificates.NameOf(shown), Certificates.KeyOf(shown), shown);
+        var certificate = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
+        var peer = new Peer(Certificates.NameOf(certificate), Certificates.KeyOf(certificate), certificate);
         if (UsesHttp2(connection) && FindRole(peer) is null or Role.Hub or Role.Hospital)
         {
             Abort(connection, $"{peer.Name} is no person, and must use HTTP/1.1");
             return;
         }
-        using var place = _proven.Enter(peer.Key, () =>
+        using var slot = _proven.Enter(peer.Key, () =>
             Abort(connection, $"{peer.Name} has more than {MaxOfOneHospital} connections"));
         connection.Items[typeof(Peer)] = peer;
         if (FindRole(peer) == Role.Hospital)
@@ -254,25 +259,25 @@ public sealed class HospitalPort : IAsyncDisposable
         connection.Abort();
     }
 
-    private bool IsAdmitted(X509Certificate2? shown, EndPoint? address)
+    private bool IsAdmitted(X509Certificate2? certificate, EndPoint? address)
     {
-        var refusal = shown is not null && Certificates.IsInvitation(shown)
-            ? CheckInvitation(shown)
-            : _admission.RefusalOf(shown);
+        var refusal = certificate is not null && Certificates.IsInvitation(certificate)
+            ? CheckInvitation(certificate)
+            : _admission.RefusalOf(certificate);
         if (refusal is null)
             return true;
         LogRefusal(address, refusal);
         return false;
     }
 
-    private string? CheckInvitation(X509Certificate2 shown)
+    private string? CheckInvitation(X509Certificate2 certificate)
     {
         var members = _identity.Members;
         // An admitted hospital may start its node weeks later. It then fetches its first members file.
-        var isGranted = members.List.UsedInvitations.Contains(shown.SerialNumber)
-            && members.List.Find(Certificates.NameOf(shown)) is not null;
-        var at = isGranted ? shown.NotBefore + Certificates.Slack : _admission.Clock.GetUtcNow();
-        return Certificates.FaultOf(shown, members.Root, Certificates.ClientUsage, at, "")?.What;
+        var isGranted = members.List.UsedInvitations.Contains(certificate.SerialNumber)
+            && members.List.Find(Certificates.NameOf(certificate)) is not null;
+        var at = isGranted ? certificate.NotBefore + Certificates.Slack : _admission.Clock.GetUtcNow();
+        return Certificates.FaultOf(certificate, members.Root, Certificates.ClientUsage, at, "")?.What;
     }
 
     private void LogRefusal(object? address, string reason)
@@ -445,8 +450,8 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private async Task<int> SendFileAsync(HttpContext context, Peer member, Digest name)
     {
-        using var open = _files.Find(member.Hospital, name);
-        if (open?.Bytes is not { } file)
+        using var download = _files.Find(member.Hospital, name);
+        if (download?.Bytes is not { } file)
             return StatusCodes.Status404NotFound;
         var from = context.Request.GetTypedHeaders().Range?.Ranges.FirstOrDefault()?.From ?? 0;
         if (from > file.Length)

@@ -18,18 +18,16 @@ internal sealed class IncomingFile(
     HospitalId hospital, ICarriesPayload message, RunningSum? sum, Action<ICarriesPayload> deliver, Action<long> moved,
     string folder)
 {
-    private const long Refused = -1;
-
     private readonly Lock _lock = new();
     private readonly long _length = message.GetPayload().Length;
-    private readonly ByteString _pieces = ReadPieces(message);
+    private readonly ByteString _checksums = GetChecksums(message);
     private Receiver _receiver = new(message, deliver);
     private IncrementalHash? _hash;                                             // if there are no checksums
     private FileStream? _spool;
     private CancellationTokenSource? _transfer;
     private long _received = sum?.Resume(hospital, message.GetPayload().File!.Value) ?? 0;
     private long? _damagedAt;
-    private bool _isOver;
+    private bool _hasEnded;
 
     public Digest Name { get; } = message.GetPayload().File!.Value;
 
@@ -39,8 +37,8 @@ internal sealed class IncomingFile(
         lock (_lock)
         {
             var payload = again.GetPayload();
-            var isSame = payload.File == Name && payload.Length == _length && ReadPieces(again) == _pieces;
-            if (_isOver || !isSame || into != sum)
+            var isSame = payload.File == Name && payload.Length == _length && GetChecksums(again) == _checksums;
+            if (_hasEnded || !isSame || into != sum)
                 return false;
             _receiver = new Receiver(again, to);
             return true;
@@ -59,15 +57,15 @@ internal sealed class IncomingFile(
             var buffer = new byte[PieceChecksums.PieceBytes];
             while (offset < _length)
             {
-                var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, _length - offset));
-                await body.ReadExactlyAsync(piece, transfer.Token);
-                if (_pieces.Length > 0 && !PieceChecksums.Match(_pieces, offset, piece.Span))
+                var chunk = buffer.AsMemory(0, (int)Math.Min(buffer.Length, _length - offset));
+                await body.ReadExactlyAsync(chunk, transfer.Token);
+                if (_checksums.Length > 0 && !PieceChecksums.Match(_checksums, offset, chunk.Span))
                     return AskAgain(offset);
-                if (!TryWrite(piece.Span, transfer))
-                    return Refused;
-                offset += piece.Length;
+                if (!TryWrite(chunk.Span, transfer))
+                    return HospitalFiles.UploadRejected;
+                offset += chunk.Length;
             }
-            return TryDeliver() ? null : Refused;
+            return TryDeliver() ? null : HospitalFiles.UploadRejected;
         }
         finally
         {
@@ -80,21 +78,21 @@ internal sealed class IncomingFile(
     {
         lock (_lock)
         {
-            _isOver = true;
+            _hasEnded = true;
             _transfer?.Cancel();
             _spool?.Dispose();
             _hash?.Dispose();
         }
     }
 
-    private static ByteString ReadPieces(ICarriesPayload of) => (of as RoundProtocol.Upload)?.Pieces ?? default;
+    private static ByteString GetChecksums(ICarriesPayload of) => (of as RoundProtocol.Upload)?.Pieces ?? default;
 
     private long? Begin(long offset, CancellationTokenSource transfer)
     {
         lock (_lock)
         {
-            if (_isOver)
-                return Refused;
+            if (_hasEnded)
+                return HospitalFiles.UploadRejected;
             if (offset != _received)
                 return _received;
             _transfer?.Cancel();
@@ -109,37 +107,37 @@ internal sealed class IncomingFile(
         lock (_lock)
         {
             if (_damagedAt == offset)
-                return Refused;
+                return HospitalFiles.UploadRejected;
             _damagedAt = offset;
             return _received;
         }
     }
 
-    private bool TryWrite(ReadOnlySpan<byte> piece, CancellationTokenSource transfer)
+    private bool TryWrite(ReadOnlySpan<byte> chunk, CancellationTokenSource transfer)
     {
         lock (_lock)
         {
-            if (_isOver || _transfer != transfer)
+            if (_hasEnded || _transfer != transfer)
                 return false;
             if (sum is null)
-                WriteSpool(piece);
-            else if (!sum.TryAdd(hospital, (int)_received, piece))
+                WriteSpool(chunk);
+            else if (!sum.TryAdd(hospital, (int)_received, chunk))
                 return false;
-            _received += piece.Length;
-            moved(piece.Length);
+            _received += chunk.Length;
+            moved(chunk.Length);
             return true;
         }
     }
 
-    private void WriteSpool(ReadOnlySpan<byte> piece)
+    private void WriteSpool(ReadOnlySpan<byte> chunk)
     {
         _spool ??= AnonymousTempFile.Create(folder);
         _spool.Position = _received;
-        _spool.Write(piece);
-        if (_pieces.Length > 0)
+        _spool.Write(chunk);
+        if (_checksums.Length > 0)
             return;
         _hash ??= IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        _hash.AppendData(piece);
+        _hash.AppendData(chunk);
     }
 
     // An upload in a sum stays known, so that a repeated message is delivered without its bytes.
@@ -147,9 +145,9 @@ internal sealed class IncomingFile(
     {
         lock (_lock)
         {
-            if (_isOver)
+            if (_hasEnded)
                 return false;
-            _isOver = sum is null;
+            _hasEnded = sum is null;
             if (_hash is not null && new Digest(_hash.GetHashAndReset()) != Name)
                 return false;
             _receiver.Deliver(_receiver.Message.With(TakePayload()));

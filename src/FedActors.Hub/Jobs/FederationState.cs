@@ -152,6 +152,7 @@ internal sealed record FederationState
             Witness = Witness.Remember(e.Ledgers),
         },
         FederationEvent.AttemptFailed e when e.Id == Next => AddFailure(e),
+        // A failure of the attempt that was committed last takes that round back.
         FederationEvent.AttemptFailed e when !Rounds.IsEmpty && e.Id == Rounds[^1].Record.Id => AddFailure(e) with
         {
             Link = AuditChain.After(Link, e),
@@ -182,19 +183,20 @@ internal sealed record FederationState
 
     // A sum is kept until every follower has stored a later state, or until the newer sums fill the limit.
     private int ChooseKeptFrom(
-        ImmutableDictionary<HospitalId, int> stored, IEnumerable<HospitalId> followers, long newest, long maxBytes)
+        ImmutableDictionary<HospitalId, int> stored, IEnumerable<HospitalId> followers, long newestBytes, long maxBytes)
     {
-        var needed = followers.Select(hospital => stored.GetValueOrDefault(hospital)).DefaultIfEmpty().Min() + 1;
-        var room = Math.Max(maxBytes, MinKeptBytes + MinKeptSums * newest) - newest;
-        var first = Rounds.Count + 1;
-        while (first > Math.Max(KeptFrom, needed))
+        var firstNeededRound = followers.Select(hospital => stored.GetValueOrDefault(hospital)).DefaultIfEmpty().Min()
+            + 1;
+        var remainingBytes = Math.Max(maxBytes, MinKeptBytes + MinKeptSums * newestBytes) - newestBytes;
+        var firstKeptRound = Rounds.Count + 1;
+        while (firstKeptRound > Math.Max(KeptFrom, firstNeededRound))
         {
-            var older = Rounds[first - 2].Sum.Vector.Words;
-            room -= older.IsLarge ? older.Length : 0;
-            if (room < 0)
+            var older = Rounds[firstKeptRound - 2].Sum.Vector.Words;
+            remainingBytes -= older.IsLarge ? older.Length : 0;
+            if (remainingBytes < 0)
                 break;
-            first--;
+            firstKeptRound--;
         }
-        return first;
+        return firstKeptRound;
     }
 }

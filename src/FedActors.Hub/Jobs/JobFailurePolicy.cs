@@ -18,8 +18,8 @@ internal static class JobFailurePolicy
 
     private const int Named = 5;
 
-    // A hospital that restarts, or waits for its officer, is no reason to give up. One that only says so must not keep
-    // a job busy forever.
+    // A restart or a pending approval does not count as a regular failed attempt. This separate limit stops a hospital
+    // from blocking a job forever by claiming such a state.
     private const int MaxTransientFailures = 10;
 
     /// <summary>The fault that ends the job; null if another attempt may succeed.</summary>
@@ -31,30 +31,30 @@ internal static class JobFailurePolicy
     {
         var quorum = job.ChooseQuorum(participants);
         var rules = quorum.Participation;
-        var place = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
+        var prefix = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
 
         var refused = failed.Dropped.RemoveAll(drop => !drop.IsRefusal || IsPending(drop));
         if (AreNeeded(refused, quorum, participants.Length))
-            return Refuse(rules, refused, failed, place);
+            return Refuse(rules, refused, failed, prefix);
 
         // These hospitals have tried twice already.
-        var broken = failed.Dropped.RemoveAll(drop => drop is not { Reason: DropReason.Failed, Number: not null });
-        if (AreNeeded(broken, quorum, participants.Length))
-            return Refuse(rules, broken, failed, place);
+        var crashed = failed.Dropped.RemoveAll(drop => drop is not { Reason: DropReason.Failed, Number: not null });
+        if (AreNeeded(crashed, quorum, participants.Length))
+            return Refuse(rules, crashed, failed, prefix);
 
         ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
         if (AreNeeded(ahead, quorum, participants.Length))
             return new Fault(HubFaults.HubBehind,
-                $"{place} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
+                $"{prefix} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
                     + "this hub's journal is older than what they remember.", "", "Submit the job under another name.");
 
-        var counted = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();
-        var transientFailures = counted.Count(one => IsTransientFailure(one, quorum, participants.Length));
-        if (counted.Count - transientFailures < rules.Attempts && transientFailures < MaxTransientFailures)
+        var countedFailures = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();
+        var transientFailures = countedFailures.Count(one => IsTransientFailure(one, quorum, participants.Length));
+        if (countedFailures.Count - transientFailures < rules.Attempts && transientFailures < MaxTransientFailures)
             return null;
         var isSealed = failed.Dropped.Any(drop => drop.Number == SumFaults.ReasonSealed);
         var number = isSealed ? SumFaults.ReasonSealed : failed.Number;
-        return new Fault(number, $"{place} {failed.Reason}", FindKey(failed.Number), Again);
+        return new Fault(number, $"{prefix} {failed.Reason}", FindKey(failed.Number), Again);
     }
 
     private static bool IsPending(Dropout dropout) => dropout.Reason == DropReason.ApprovalPending;
@@ -81,7 +81,8 @@ internal static class JobFailurePolicy
 
     // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.
     private static Fault Refuse(
-        ParticipationRules rules, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
+        ParticipationRules rules, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed,
+        string prefix)
     {
         var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
         var fix = first.Reason switch
@@ -97,15 +98,16 @@ internal static class JobFailurePolicy
             DropReason.CannotCatchUp => "See FA-5029 in docs/errors.md.",
             _ => $"{Again} A corrected job file needs another job.name.",
         };
-        // A hospital chooses its number. It must not make the hub start the job again and again.
-        var number = first.Number is { } told && !told.IsAnyOf(FileFaults.JournalFailed, HubFaults.JobAborted)
-            ? told
+        // The hospital chooses the fault number. Ignore numbers that would make the hub restart the job endlessly.
+        var number = first.Number is { } reportedNumber
+            && !reportedNumber.IsAnyOf(FileFaults.JournalFailed, HubFaults.JobAborted)
+            ? reportedNumber
             : failed.Number;
-        var lack = refused.Any(drop => rules.Require.Contains(drop.Hospital))
+        var consequence = refused.Any(drop => rules.Require.Contains(drop.Hospital))
             ? "a hospital that the job requires is missing"
             : "too few hospitals are left";
         var verb = first.Reason == DropReason.Failed ? "failed" : "refused";
-        return new Fault(number, $"{round} {lack}, since {Names(refused)} {verb}. {first.Detail}", "", fix);
+        return new Fault(number, $"{prefix} {consequence}, since {Names(refused)} {verb}. {first.Detail}", "", fix);
     }
 
     private static string Names(ImmutableArray<Dropout> dropped) =>

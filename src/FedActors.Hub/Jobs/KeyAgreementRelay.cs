@@ -13,7 +13,7 @@ namespace FedActors.Hub.Jobs;
 
 /// <summary>
 /// The hub's half of the <see cref="KeyProtocol"/>. It only sorts and relays. A key generation needs the keys of all
-/// its members. So if one fails after its Hello, the others begin again without it.
+/// its members. So if one fails after its announcement, the others begin again without it.
 /// </summary>
 internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext hub, ReactionBuilder effects)
 {
@@ -94,7 +94,7 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
 
     private void AskForAnnouncements(IEnumerable<HospitalId> candidates, DateTimeOffset now)
     {
-        var asked = candidates.ToList();
+        var hospitals = candidates.ToList();
         _tries++;
         _ticket = now.UtcTicks + _tries;
         _generation = null;
@@ -102,8 +102,8 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
         _announcements.Clear();
         _keys.Clear();
         _roll = new PendingHospitals(id.Job, job.Terms.PhaseDeadline, hub.Hospitals, effects);
-        _roll.Begin(RoundPhase.Keys, asked, job.Terms.PhaseDeadline, now);
-        foreach (var hospital in asked)
+        _roll.Begin(RoundPhase.Keys, hospitals, job.Terms.PhaseDeadline, now);
+        foreach (var hospital in hospitals)
             effects.Tell(hospital, CreateQuestion(id, _ticket, job, hospital));
         Settle(now);
     }
@@ -129,9 +129,9 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
 
     private bool Witness(SignedLedgerHead? head)
     {
-        var news = job.Witness.NewsIn(head is null ? [] : [head], hub.Identity.Roster);
-        job.Witness = job.Witness.Remember(news);
-        return !news.IsEmpty;
+        var newHeads = job.Witness.NewsIn(head is null ? [] : [head], hub.Identity.Roster);
+        job.Witness = job.Witness.Remember(newHeads);
+        return !newHeads.IsEmpty;
     }
 
     private void Settle(DateTimeOffset now)
@@ -167,7 +167,8 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
         }
     }
 
-    // Their key generation would end the job's keys before its last sum, for good. Nobody could catch up afterwards.
+    // None of these hospitals took part in the last sum. A key generation among them would permanently expire the job's
+    // keys before that sum, and no hospital could catch up afterwards.
     private void LeaveOutAll(ImmutableArray<KeyAnnouncement> announcements)
     {
         foreach (var hospital in announcements.Select(announcement => announcement.Hospital))
@@ -196,9 +197,10 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
             AskForAnnouncements(_announcements.Keys.Except(_outside.Keys), now);
     }
 
-    private bool MayTryAgain(Dropout dropout) => dropout.Reason == DropReason.NeedsKeys
-        || dropout.Number == SumFaults.SecaggOwnKeyAltered || _hasNewHeads
-        && dropout.Number == SumFaults.SecaggLedgerBehind;
+    private bool MayTryAgain(Dropout dropout) =>
+        dropout.Reason == DropReason.NeedsKeys
+        || dropout.Number == SumFaults.SecaggOwnKeyAltered
+        || (_hasNewHeads && dropout.Number == SumFaults.SecaggLedgerBehind);
 
     private GenerationName Name(Digest id, Digest keyId)
     {

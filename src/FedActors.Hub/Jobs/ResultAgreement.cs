@@ -38,8 +38,12 @@ internal sealed class ResultAgreement(
     private readonly SortedDictionary<HospitalId, SealedVerdict> _verdicts = [];
     private readonly SortedDictionary<HospitalId, ImmutableArray<WrappedKey>> _boxes = [];
     private readonly SortedDictionary<HospitalId, Dropout> _lost = [];
-    private readonly Dictionary<HospitalId, DateTimeOffset> _held = [];         // when their officers were last asked
-    private readonly HashSet<HospitalId> _decided = [];                         // since they were last asked
+
+    // The hospitals that hold the result for their officer's review, and when each last said so.
+    private readonly Dictionary<HospitalId, DateTimeOffset> _held = [];
+
+    // The hospitals whose officer has decided since the hub last asked them.
+    private readonly HashSet<HospitalId> _decided = [];
     private PendingHospitals _roll = null!;
     private Step _step;
     private SealedResult? _result;
@@ -137,7 +141,7 @@ internal sealed class ResultAgreement(
         }
     }
 
-    // A decision can overtake the hospital's word that it holds the result.
+    // The notice of an officer's decision can arrive before the hospital's answer that it holds the result.
     private void OnOfficerDecided(HospitalId hospital)
     {
         if (_held.ContainsKey(hospital))
@@ -146,7 +150,7 @@ internal sealed class ResultAgreement(
             _decided.Add(hospital);
     }
 
-    // The news of a decision can get lost.
+    // Poll the hospitals, because the notice of a decision can get lost.
     private void AskOfficersAgain(DateTimeOffset now)
     {
         foreach (var (hospital, _) in _held.Where(asked => now - asked.Value >= OfficerInterval).ToArray())
@@ -210,9 +214,9 @@ internal sealed class ResultAgreement(
         var agreeing = Agreeing.ToList();
         var isDisputed = _verdicts.Count - agreeing.Count >= signatureThreshold;
         _wasDisputed |= isDisputed;
-        // A liar signs its own proposal, although no other hospital can even open it.
-        var needed = hub.HospitalsUseMasks ? signatureThreshold : 1;
-        if (isDisputed || agreeing.Count < needed)
+        // One signature is not enough: a dishonest proposer would sign a result that no other hospital can decrypt.
+        var requiredSignatures = hub.HospitalsUseMasks ? signatureThreshold : 1;
+        if (isDisputed || agreeing.Count < requiredSignatures)
             AskNextProposer(now);
         else
             AskForRelease(agreeing, now);
@@ -229,8 +233,8 @@ internal sealed class ResultAgreement(
 
         _modelGiver = hospitals[0];
         _boxes.Remove(_modelGiver);
-        var wanted = new ReleaseRequested(id, _name, [.. _verdicts.Values], WithModel: false);
-        Ask(Step.Releasing, hospitals, hospital => wanted with { WithModel = hospital == _modelGiver }, now);
+        var request = new ReleaseRequested(id, _name, [.. _verdicts.Values], WithModel: false);
+        Ask(Step.Releasing, hospitals, hospital => request with { WithModel = hospital == _modelGiver }, now);
     }
 
     private void Finish(SealedResult result, Payload model)

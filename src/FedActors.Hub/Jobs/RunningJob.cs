@@ -14,7 +14,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     // A hospital that is outside the key generation is asked this often whether it wants to join.
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
 
-    // Beside a longer round, three more trips cost little.
+    // For a round longer than this, the three extra round trips of a guarded attempt cost little.
     private static readonly TimeSpan LongRound = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<HospitalId, DateTimeOffset> _probed = [];
@@ -61,9 +61,9 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     public ImmutableArray<HospitalId> ListCandidates(
         FederationState state, IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
-        var all = ListFixed(state) is [_, ..] first ? first : state.Roster;
+        var hospitals = ListFixed(state) is [_, ..] fixedHospitals ? fixedHospitals : state.Roster;
         // A hospital whose budget is spent can still sign the result.
-        return all.RemoveAll(hospital => refusals.GetValueOrDefault(hospital) is { IsLasting: true } refusal
+        return hospitals.RemoveAll(hospital => refusals.GetValueOrDefault(hospital) is { IsLasting: true } refusal
             && (!IsConcluding || refusal.Reason is DropReason.NotApproved or DropReason.CannotCatchUp));
     }
 
@@ -93,6 +93,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
         var invitation = candidates.Invite(Signed, draw, ListFixed(state));
         if (draw == 0 || generation is null || invitation is Invitation.Blocked)
             return invitation;
+        // Prefer a draw among the members of the key generation. Any non-null reason marks a hospital as absent.
         var members =
             candidates with { Absence = one => ExplainAbsence(one) ?? (generation.Members.Contains(one) ? null : "") };
         return members.Invite(Signed, draw, []) as Invitation.Complete ?? invitation;
@@ -131,7 +132,8 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
         return WantedDraw ?? (last == 0 ? 0 : last + 1);
     }
 
-    // With differential privacy, a lost direct attempt costs a spare release.
+    // Whether a dropout is likely enough to justify a guarded attempt, which survives dropouts. With differential
+    // privacy, a direct attempt that fails uses up one of the job's spare releases.
     private bool IsLossLikely(
         FederationState state, ImmutableArray<HospitalId> invited, IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {

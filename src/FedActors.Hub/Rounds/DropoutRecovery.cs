@@ -11,12 +11,14 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Hub.Rounds;
 
-/// <summary>The last two phases of a guarded attempt: the survivors sign both sets, and then release the shares that
-/// remove the masks. Nothing here is journaled, because the hospitals repeat their answers.</summary>
+/// <summary>
+/// The last two phases of a guarded attempt: the survivors sign the sets of dealers and survivors, and then release the
+/// secret shares that remove the masks. Nothing here is journaled, because the hospitals repeat their answers.
+/// </summary>
 /// <param name="masked">The sum of the survivors' uploads.</param>
 /// <param name="deals">Of all dealers, sorted.</param>
 internal sealed class DropoutRecovery(
-    SealedSum masked, ImmutableArray<Deal> deals, int quorum, Roster roster, PendingHospitals roll,
+    SealedSum masked, ImmutableArray<Deal> deals, int quorum, Roster roster, PendingHospitals pending,
     ReactionBuilder effects)
 {
     private readonly ImmutableArray<HospitalId> _survivors = masked.ListHospitals();
@@ -25,7 +27,7 @@ internal sealed class DropoutRecovery(
     private UnmaskRequest? _request;
     private AggregationProtocol.SumRefused? _refusal;
     private TimeSpan _deadline;
-    private int _tried;                                                         // responses in the last request
+    private int _tried;
     private bool _isUnmasking;
 
     /// <summary>The survivors that have answered the current phase.</summary>
@@ -36,15 +38,15 @@ internal sealed class DropoutRecovery(
     public void Begin(TimeSpan deadline, DateTimeOffset now)
     {
         _deadline = deadline;
-        roll.Begin(RoundPhase.Consistency, _survivors, deadline, now);
+        pending.Begin(RoundPhase.Consistency, _survivors, deadline, now);
         foreach (var survivor in _survivors)
             effects.Tell(survivor, new Survivors(Id, _survivors));
     }
 
     public void Take(IRoundAnswer answer, DateTimeOffset now)
     {
-        if (answer is Consistency signed && !_signatures.ContainsKey(signed.Hospital))
-            Take(signed, now);
+        if (answer is Consistency consistency && !_signatures.ContainsKey(consistency.Hospital))
+            Take(consistency, now);
         else if (answer is UnmaskResponse response && _request is not null)
             Take(response);
     }
@@ -61,7 +63,7 @@ internal sealed class DropoutRecovery(
     {
         var isDue = _refusal is null
             ? _responses.Count >= quorum
-            : roll.Awaited.Count == 0 && _responses.Count > _tried;
+            : pending.Awaited.Count == 0 && _responses.Count > _tried;
         if (_isUnmasking || !isDue)
             return null;
         _isUnmasking = true;
@@ -77,40 +79,41 @@ internal sealed class DropoutRecovery(
         if (_isUnmasking)
             return null;
         if (_refusal is { } refused)
-            return roll.Awaited.Count == 0 ? new Fault(refused.Number, refused.Reason, "", "") : null;
-        var possible = roll.Awaited.Union(Helpers).Count();
-        if (possible >= quorum && roll.Awaited.Count > 0)
+            return pending.Awaited.Count == 0 ? new Fault(refused.Number, refused.Reason, "", "") : null;
+        var possibleHelpers = pending.Awaited.Union(Helpers).Count();
+        if (possibleHelpers >= quorum && pending.Awaited.Count > 0)
             return null;
-        var hasRestarted = roll.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
+        var hasRestarted = pending.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
         return new Fault(hasRestarted ? SumFaults.SecaggSecretsLost : SumFaults.SecaggTooFew,
-            $"Only {possible} survivors help to remove the masks, but {quorum} must. {RoundDescriptions.RaisePhaseDeadline}",
+            $"Only {possibleHelpers} survivors help to remove the masks, but {quorum} must. "
+                + RoundDescriptions.RaisePhaseDeadline,
             "", "");
     }
 
-    private void Take(Consistency signed, DateTimeOffset now)
+    private void Take(Consistency consistency, DateTimeOffset now)
     {
         var sets = GuardedAttempt.DescribeSets(deals[0].View, [.. deals.Select(deal => deal.Hospital)], _survivors);
-        if (roster.KeyOf(signed.Hospital)?.Verifies(sets, signed.Signature) != true)
+        if (roster.KeyOf(consistency.Hospital)?.Verifies(sets, consistency.Signature) != true)
         {
-            roll.Drop(signed.Hospital, SumFaults.SecaggBadSignature, "It has not signed the survivors.");
+            pending.Drop(consistency.Hospital, SumFaults.SecaggBadSignature, "It has not signed the survivors.");
             return;
         }
 
-        _signatures[signed.Hospital] = signed;
+        _signatures[consistency.Hospital] = consistency;
         if (_request is not null)
         {
-            effects.Tell(signed.Hospital, _request);
+            effects.Tell(consistency.Hospital, _request);
             return;
         }
 
         if (_signatures.Count < quorum)
         {
-            roll.Take(signed.Hospital);
+            pending.Take(consistency.Hospital);
             return;
         }
 
         _request = new UnmaskRequest(Id, [.. _signatures.Values]);
-        roll.Begin(RoundPhase.Unmask, _survivors, _deadline, now);
+        pending.Begin(RoundPhase.Unmask, _survivors, _deadline, now);
         foreach (var signer in _signatures.Keys)
             effects.Tell(signer, _request);
     }
@@ -119,8 +122,8 @@ internal sealed class DropoutRecovery(
     {
         if (response.Shares.Length != deals.Length
             || response.Shares.Any(share => share.Length != ShamirSecretSharing.Size))
-            roll.Drop(response.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
-        else if (roll.Take(response.Hospital))
+            pending.Drop(response.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
+        else if (pending.Take(response.Hospital))
             _responses[response.Hospital] = response;
     }
 }

@@ -38,10 +38,8 @@ public static class NodeMetrics
 
     // A hospital has no rounds of its own, so it does not show this gauge.
     static NodeMetrics() =>
-        Meter.CreateObservableGauge("fedactors.round.phase", () => Open.Values.All(count => count == 0)
-            ? []
-            : Phases.Select(phase => new Measurement<int>(Open.GetValueOrDefault(phase), Label("phase", phase))),
-            null, "The number of open rounds in each phase.");
+        Meter.CreateObservableGauge(
+            "fedactors.round.phase", MeasureOpenRounds, unit: null, "The number of open rounds in each phase.");
 
     /// <summary>Shows the counts of rounds before the first round. Otherwise Prometheus sees no increase at the first
     /// failure.</summary>
@@ -72,6 +70,13 @@ public static class NodeMetrics
         Open.AddOrUpdate(ended, -1, (_, count) => count - 1);
         if (Phases.Contains(ended))
             PhaseDuration.Record(duration.TotalSeconds, Label("phase", ended));
+    }
+
+    private static IEnumerable<Measurement<int>> MeasureOpenRounds()
+    {
+        if (Open.Values.All(count => count == 0))
+            return [];
+        return Phases.Select(phase => new Measurement<int>(Open.GetValueOrDefault(phase), Label("phase", phase)));
     }
 
     private static KeyValuePair<string, object?> Label(string name, RoundPhase phase) =>

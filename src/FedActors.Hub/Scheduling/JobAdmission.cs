@@ -24,8 +24,8 @@ internal static class JobAdmission
         if (plan.IsRetracted && plan.Version > 1)
             return;
         RefuseEnded(plan, now);
-        if (plan.Hospitals.RemoveAll(roster.Contains) is [var stranger, ..])
-            throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{stranger}'.",
+        if (plan.Hospitals.RemoveAll(roster.Contains) is [var unknownHospital, ..])
+            throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{unknownHospital}'.",
                 "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
         if (hub.HospitalsUseMasks && plan.Hospitals.Length > Thresholds.MaxHospitals)
             throw new FaultException(StudyRules.OutOfRange("hospitals", $"Name at most {Thresholds.MaxHospitals}."));
@@ -37,12 +37,13 @@ internal static class JobAdmission
     /// <summary>Why the hub does not keep a version that it has not seen; null if it does.</summary>
     public static Fault? CheckNew(SignedStudy study, SchedulerState state, DateTimeOffset now)
     {
-        if (StudyRules.CheckCase(study.Plan.Name, state.Studies.Select(one => one.Plan.Name), "study.name") is { } twin)
-            return twin;
-        var known = state.ListVersions(study.Plan.Name);
-        if (known.Count > 0 && StudyVersions.Check(known, study, now) is { } mismatch)
+        if (StudyRules.CheckCase(
+            study.Plan.Name, state.Studies.Select(one => one.Plan.Name), "study.name") is { } caseConflict)
+            return caseConflict;
+        var knownVersions = state.ListVersions(study.Plan.Name);
+        if (knownVersions.Count > 0 && StudyVersions.Check(knownVersions, study, now) is { } mismatch)
             return mismatch;
-        return known.Count > 0 && study.Plan.IsRetracted
+        return knownVersions.Count > 0 && study.Plan.IsRetracted
             ? null
             : new UserQuota(state, study.Author, now).Check(study.Plan);
     }
@@ -67,8 +68,8 @@ internal static class JobAdmission
         var terms = signed.Job.Terms;
         var earlier = terms.EarlierJob is { } name ? state.Find(name) : null;
         var key = roster.FindPerson(signed.Author)!.Key.Hash;
-        if ((state.Find(terms.FullName)?.CheckReader(key) ?? earlier?.CheckReader(key)) is { } closed)
-            throw new FaultException(closed);
+        if ((state.Find(terms.FullName)?.CheckReader(key) ?? earlier?.CheckReader(key)) is { } readerFault)
+            throw new FaultException(readerFault);
         var readers = MemberKey.ListPeople(study, roster).Select(person => person.Key);
         return new SchedulerEvent.JobSubmitted(now, terms.FullName, signed)
         {
@@ -106,8 +107,8 @@ internal static class JobAdmission
                 "Submit it with 'fedactors job run'.")];
         if (state.Find(terms.FullName) is null && state.FindNewest(signed).Plan.CheckName(signed.Job) is { } reserved)
             return [reserved];
-        if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } twin)
-            return [twin];
+        if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } caseConflict)
+            return [caseConflict];
         if (terms.EarlierJob is { } name && CheckEarlier(name, state.Find(name)) is { } mismatch)
             return [mismatch];
         return terms.Participation.FindFaults([.. study.Hospitals.Where(roster.Contains)]);

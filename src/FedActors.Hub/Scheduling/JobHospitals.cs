@@ -14,7 +14,7 @@ namespace FedActors.Hub.Scheduling;
 /// <param name="name">The job's name.</param>
 internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 {
-    // it has verified the job's signature
+    // The author's key that has already verified the job's signature. It saves verifying the signature again.
     private SigningPublicKey? _authorKey;
 
     /// <summary>The hospitals of an exact job's first sum. Empty before that sum. Null if only the coordinator knows
@@ -66,16 +66,18 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var approvals = Approvals;
         if (CheckAuthor() is { } fault)
             return fault;
-        var lost = approvals.Refusing.Union(approvals.Hospitals.Except(Members)).ToHashSet();
-        if (lost.Count == 0 || InviteWithout(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Complete)
+        var lostHospitals = approvals.Refusing.Union(approvals.Hospitals.Except(Members)).ToHashSet();
+        if (lostHospitals.Count == 0
+            || InviteWithout(hospital => lostHospitals.Contains(hospital) ? "" : null) is Invitation.Complete)
             return null;
-        var reasons = lost.Order().GroupBy(one => approvals.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked.",
+        var reasons = lostHospitals.Order()
+            .GroupBy(one => approvals.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked.",
             (reason, hospitals) => $"{string.Join(", ", hospitals)}: {reason}");
         var rule = Job.Signed.NeedsAll ? "Every sum without noise must hold all hospitals of the study."
             : "The job needs them.";
         var number = approvals.Refusing.Select(one => approvals.Answers[one].Number)
             .FirstOrDefault(one => one?.IsRefusal() == true);
-        var fix = lost.Count < approvals.Hospitals.Length ? JobApprovals.WithoutThem
+        var fix = lostHospitals.Count < approvals.Hospitals.Length ? JobApprovals.WithoutThem
             : "Ask for less in a job of another name, or ask the data officers.";
         if (number == JobFaults.CannotRunNetwork)
             fix = "Nothing was charged. When the cause is removed, submit the job again.";
@@ -89,9 +91,9 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public string? DescribeUnapproved()
     {
         var approvals = Approvals;
-        var others = approvals.Refusing.Union(approvals.Pending).Order()
+        var unapproved = approvals.Refusing.Union(approvals.Pending).Order()
             .Select(one => $"{one} ({approvals.ExplainAbsence(one)})");
-        return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
+        return unapproved.Any() ? $"It begins without {string.Join(", ", unapproved)}." : null;
     }
 
     private Fault? CheckAuthor()
@@ -107,12 +109,12 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         return null;
     }
 
-    private Invitation InviteWithout(Func<HospitalId, string?> absence)
+    private Invitation InviteWithout(Func<HospitalId, string?> explainAbsence)
     {
         // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
         if (IsExact && Required is null && !Job.Signed.NeedsAll)
             return new Invitation.Complete([]);
-        var candidates = new EligibleHospitals(Members, Approvals, View.Suspended, absence);
+        var candidates = new EligibleHospitals(Members, Approvals, View.Suspended, explainAbsence);
         return candidates.Invite(Job.Signed, Job.Signed.DrawsHospitals ? 1 : 0, Required ?? []);
     }
 }

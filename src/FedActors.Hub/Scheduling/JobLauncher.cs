@@ -138,7 +138,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         AnswerSubmitter(obstacle?.Reason ?? Hospitals.DescribeUnapproved());
         if (!isAnswered && Now - _askedAt < ConsentDue)
             return false;
-        // An officer may take weeks. Only an absent hospital uses up the job's patience.
+        // An officer may take weeks. Only an absent hospital counts towards the job's timeout.
         if (obstacle is not null && Hospitals.Approvals.Pending.IsEmpty)
             _blockedSince ??= Now;
         else
@@ -199,12 +199,12 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 $"To start from its newest model, run 'fedactors job export {other.Job}'. Then submit this job."));
     }
 
-    public void OnLedgersRemembered(HospitalId hospital, ImmutableArray<SignedLedgerHead> news)
+    public void OnLedgersRemembered(HospitalId hospital, ImmutableArray<SignedLedgerHead> newHeads)
     {
         if (!IsActive || !HasNoise)
             return;
-        if (_phase == Phase.Running && !news.IsEmpty)
-            Effects.Send(Coordinator, new JobProtocol.LedgersSeen(news));
+        if (_phase == Phase.Running && !newHeads.IsEmpty)
+            Effects.Send(Coordinator, new JobProtocol.LedgersSeen(newHeads));
         else if (_awaited.Remove(hospital))
             ContinueIfAnswered();
     }
@@ -361,10 +361,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 "", "Only its researchers can read the reason, with 'fedactors job show'.");
             End(JobStage.Failed, $"{fault}", fault, signers);
         }
-        else if (result.List(agrees: false) is [_, ..] others)
+        else if (result.List(agrees: false) is [_, ..] dissenters)
         {
             var dispute = new Fault(
-                StudyFaults.ResultDisputed, $"{string.Join(", ", others)} computed another result.", "",
+                StudyFaults.ResultDisputed, $"{string.Join(", ", dissenters)} computed another result.", "",
                 "Do not use the result. Check that all hospitals run the same version of FedActors.");
             Effects.Error("The result of job {Job} cannot be verified: {Fault}", name, dispute);
             End(JobStage.Done, $"{dispute}", signers: signers);
@@ -392,15 +392,16 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         };
     }
 
-    // Otherwise the job would begin with the hospitals that have the fastest lines.
+    // Otherwise the job would begin with the hospitals that have the fastest connections.
     private bool AwaitsFiles()
     {
-        if (Terms.Files.IsEmpty || Now - Job.SubmittedAt > FilesDue || Hospitals.ListReceiving() is not [_, ..] slow)
+        if (Terms.Files.IsEmpty || Now - Job.SubmittedAt > FilesDue
+            || Hospitals.ListReceiving() is not [_, ..] receivingHospitals)
             return false;
         AnswerSubmitter(notice: null);
         _blockedSince = null;
         var advice = Now - Job.SubmittedAt > UploadDue ? " If the upload was interrupted, submit the job again." : "";
-        Wait($"Its files are on their way to {string.Join(", ", slow)}.{advice}");
+        Wait($"Its files are on their way to {string.Join(", ", receivingHospitals)}.{advice}");
         return true;
     }
 
@@ -455,15 +456,16 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void FixNominalPatients()
     {
         var invited = Hospitals.ListWilling();
-        var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
-        var names = string.Join(", ", silent);
-        if (invited.Length - silent.Length < Terms.Participation.CountMin())
+        var silentHospitals = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
+        var names = string.Join(", ", silentHospitals);
+        if (invited.Length - silentHospitals.Length < Terms.Participation.CountMin())
         {
             TryAgain($"No answer from {names} about the public number of patients.");
             return;
         }
         // A dishonest hospital must not make the total overflow.
-        var total = invited.Except(silent).Sum(one => Math.Clamp(scheduler.NominalPatients[one], 0, int.MaxValue));
+        var total = invited.Except(silentHospitals)
+            .Sum(one => Math.Clamp(scheduler.NominalPatients[one], 0, int.MaxValue));
         if (total == 0)
         {
             Fail(new Fault(JobFaults.JobNotForFederation,
@@ -472,7 +474,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return;
         }
 
-        if (!silent.IsEmpty)
+        if (!silentHospitals.IsEmpty)
             Effects.Warn("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
                 name, names);
         scheduler.Record(new SchedulerEvent.PatientsAdded(Now, name, total));

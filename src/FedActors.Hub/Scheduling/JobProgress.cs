@@ -18,6 +18,7 @@ public sealed record JobProgress(int Committed, DateTimeOffset Since, TimeSpan P
     {
         if (record.Iteration == 0)
             return this with { Since = now };
+        // An exponential moving average, with the weight 0.2 for the newest round.
         var perRound = PerRound == TimeSpan.Zero ? record.Duration : 0.8 * PerRound + 0.2 * record.Duration;
         return new JobProgress(record.Iteration, now, perRound);
     }

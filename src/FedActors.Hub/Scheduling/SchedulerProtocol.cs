@@ -182,7 +182,7 @@ public static class SchedulerProtocol
     /// on, the answer comes within a moment, so that the asker can show its progress.</summary>
     public sealed record UpdatesRequested(string Job) : IJobCommand;
 
-    /// <summary>Scheduler → requester. It is time to look at the job again.</summary>
+    /// <summary>Scheduler → requester. It is time to poll the job again.</summary>
     public sealed record JobUpdates;
 
     /// <summary>Anyone → scheduler. From now on, the sender gets a copy of each report of a running job's coordinator,

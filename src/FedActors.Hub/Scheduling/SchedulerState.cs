@@ -48,7 +48,10 @@ public sealed record ScheduledJob(
     /// <summary>How often the job has ended.</summary>
     public int CountEnds() => Stage.IsOver() || WantsNewestModel ? Repeats + 1 : Repeats;
 
-    /// <summary>The files that the hub keeps for this job. A result's folder needs all but the start weights.</summary>
+    /// <summary>
+    /// The attached files that the hub must retain for this job. Once the job has a result, the start weights are no
+    /// longer needed.
+    /// </summary>
     public ImmutableArray<AttachedFile> ListNeededFiles(bool hasStudyEnded)
     {
         var terms = Signed.Job.Terms;
@@ -115,26 +118,28 @@ internal sealed record SchedulerState
     public SignedStudy FindNewest(SignedJob job) => ListVersions(FindStudy(job.Study)!.Plan.Name)[^1];
 
     /// <summary>
-    /// Accepts a new job. If the same job is submitted again, a failed or aborted job continues. A job that waits,
-    /// runs or is done does not change. Neither does one whose last end the author did not know of.
+    /// Accepts a new job. Resubmitting a failed or aborted job continues it. Resubmitting changes nothing if the job
+    /// waits, runs or is done, or if it has ended more often than <paramref name="knownEnds"/>, which is the count that
+    /// the author has seen.
     /// </summary>
     public Decision<SchedulerEvent> DecideSubmit(SchedulerEvent.JobSubmitted submitted, int? knownEnds = null)
     {
         var (_, job, signed) = submitted;
-        if (Find(job) is not { } known)
+        if (Find(job) is not { } existing)
             return Decision<SchedulerEvent>.Accept(submitted);
-        if (!known.Signed.ToHeader().IsSameAs(signed.ToHeader()))
+        if (!existing.Signed.ToHeader().IsSameAs(signed.ToHeader()))
             return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
-        if (known.Stage is not (JobStage.Failed or JobStage.Aborted) || knownEnds < known.CountEnds())
+        if (existing.Stage is not (JobStage.Failed or JobStage.Aborted) || knownEnds < existing.CountEnds())
             return Decision<SchedulerEvent>.Accept();
-        if (!known.Signers.IsEmpty && !known.Signed.Outline.HasNoise && known.Fault?.Number != SumFaults.EndedBySum)
+        if (!existing.Signers.IsEmpty && !existing.Signed.Outline.HasNoise
+            && existing.Fault?.Number != SumFaults.EndedBySum)
             return Decision<SchedulerEvent>.Reject(
                 $"The hospitals have released a model of job '{job}'. Without noise, only a new job with start-from "
                 + "can go on from it.");
         // The hospitals know the job under its first author.
-        return known.Signed.Author == signed.Author
+        return existing.Signed.Author == signed.Author
             ? Decision<SchedulerEvent>.Accept(submitted)
-            : Decision<SchedulerEvent>.Reject($"Only {known.Signed.Author} can submit the job '{job}' again.");
+            : Decision<SchedulerEvent>.Reject($"Only {existing.Signed.Author} can submit the job '{job}' again.");
     }
 
     /// <summary>Lets a person's key read the study's earlier jobs, if each officer who has ever approved the study has
@@ -143,7 +148,7 @@ internal sealed record SchedulerState
     public ImmutableArray<SchedulerEvent> DecideReader(
         Digest study, Digest key, IEnumerable<StudyProtocol.RequestVerdict?> answers, DateTimeOffset now)
     {
-        // This comes first because it is quick. Each answer of each hospital leads here.
+        // Check the cheap condition first, because this method runs for every answer of every hospital.
         if (!Jobs.Exists(job => IsClosed(job, study, key)))
             return [];
         if (!answers.Any(HasApproved) || !answers.All(answer => HasApproved(answer) || HasNeverApproved(answer)))
@@ -157,8 +162,10 @@ internal sealed record SchedulerState
             && number.IsAnyOf(JobFaults.ApprovalPending, StudyFaults.ApprovalRefused);
     }
 
-    /// <summary>Lets a job that has ended without a result ask for its newest model. Otherwise this agrees and writes
-    /// nothing.</summary>
+    /// <summary>
+    /// Requests the newest model of a job that has failed or was aborted without a result. For any other job, the
+    /// command succeeds without an event.
+    /// </summary>
     public Decision<SchedulerEvent> DecideNewestModel(string job, DateTimeOffset now) => Find(job) switch
     {
         { Stage: JobStage.Failed or JobStage.Aborted, Signers.IsEmpty: true } =>
@@ -166,16 +173,16 @@ internal sealed record SchedulerState
         _ => Decision<SchedulerEvent>.Accept(),
     };
 
-    /// <summary>Ends a job. If the job is already ending, this agrees and writes nothing.</summary>
+    /// <summary>Ends a job. If the job is already ending, the command succeeds without an event.</summary>
     public Decision<SchedulerEvent> DecideAbort(string job, string reason, DateTimeOffset now) => Find(job) switch
     {
         null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
         { Stage: JobStage.Waiting, IsToEnd: true } or { Stage: JobStage.Aborted } => Decision<SchedulerEvent>.Accept(),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.AbortAsked(now, job, reason)),
-        var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
+        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {endedJob.Stage}."),
     };
 
-    /// <summary>Pauses a job. If it is already paused, this agrees and writes nothing.</summary>
+    /// <summary>Pauses a job. If it is already paused, the command succeeds without an event.</summary>
     public Decision<SchedulerEvent> DecidePause(string job, string reason, DateTimeOffset now) => Find(job) switch
     {
         null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
@@ -183,37 +190,39 @@ internal sealed record SchedulerState
             Decision<SchedulerEvent>.Reject($"The job '{job}' is about to end."),
         { Stage: JobStage.Waiting, IsPaused: true } => Decision<SchedulerEvent>.Accept(),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobPaused(now, job, reason)),
-        var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
+        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {endedJob.Stage}."),
     };
 
-    /// <summary>Resumes a job. If it is not paused, this agrees and writes nothing.</summary>
+    /// <summary>Resumes a job. If it is not paused, the command succeeds without an event.</summary>
     public Decision<SchedulerEvent> DecideResume(string job, DateTimeOffset now) => Find(job) switch
     {
         null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
         { Stage: JobStage.Waiting, IsPaused: true } =>
             Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobResumed(now, job)),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(),
-        var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
+        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {endedJob.Stage}."),
     };
 
-    /// <summary>Suspends a hospital. If it is already suspended, this agrees and writes nothing.</summary>
+    /// <summary>Suspends a hospital. If it is already suspended, the command succeeds without an event.</summary>
     public Decision<SchedulerEvent> DecideSuspend(HospitalId hospital, string reason, DateTimeOffset now) =>
         Suspended.ContainsKey(hospital)
             ? Decision<SchedulerEvent>.Accept()
             : Decision<SchedulerEvent>.Accept(new SchedulerEvent.HospitalSuspended(now, hospital, reason));
 
-    /// <summary>Resumes a hospital. If it is not suspended, this agrees and writes nothing.</summary>
+    /// <summary>Resumes a hospital. If it is not suspended, the command succeeds without an event.</summary>
     public Decision<SchedulerEvent> DecideResume(HospitalId hospital, DateTimeOffset now) =>
         Suspended.ContainsKey(hospital)
             ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.HospitalResumed(now, hospital))
             : Decision<SchedulerEvent>.Accept();
 
-    /// <summary>The event that remembers the newer ones of these heads; none if all are known.</summary>
+    /// <summary>
+    /// The event that records those ledger heads that are newer than the known heads; empty if none is newer.
+    /// </summary>
     /// <param name="heads">Their signatures are checked.</param>
     public ImmutableArray<SchedulerEvent> DecideWitness(ImmutableArray<SignedLedgerHead> heads, DateTimeOffset now)
     {
-        var news = heads.RemoveAll(head => !Witness.IsAhead(head));
-        return news.IsEmpty ? [] : [new SchedulerEvent.LedgersWitnessed(now, news)];
+        var newerHeads = heads.RemoveAll(head => !Witness.IsAhead(head));
+        return newerHeads.IsEmpty ? [] : [new SchedulerEvent.LedgersWitnessed(now, newerHeads)];
     }
 
     /// <summary>The events that put a study's jobs under review, unless their results are released.</summary>
@@ -234,8 +243,8 @@ internal sealed record SchedulerState
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
     public SchedulerState Apply(SchedulerEvent @event) => @event switch
     {
-        SchedulerEvent.JobSubmitted e when Find(e.Job) is { } known && known.Stage != JobStage.Waiting =>
-            Change(known with
+        SchedulerEvent.JobSubmitted e when Find(e.Job) is { } existing && existing.Stage != JobStage.Waiting =>
+            Change(existing with
             {
                 Signed = e.Signed,
                 SubmittedAt = e.At,
@@ -246,30 +255,31 @@ internal sealed record SchedulerState
                 Fault = null,
                 Progress = null,
                 Signers = [],
-                Repeats = known.Repeats + 1,
+                Repeats = existing.Repeats + 1,
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
             Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false) { Readers = e.Readers }),
         SchedulerEvent.ReaderApproved e => this with { Jobs = Jobs.ConvertAll(job => AddReader(job, e)) },
         SchedulerEvent.StudyProposed e => this with { Proposals = Proposals.Add(e) },
-        SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
-            Change(known with { Reason = e.Reason, IsToEnd = true }),
-        SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
-            Change(known with { Reason = e.Reason, IsPaused = true }),
-        SchedulerEvent.JobResumed e when Find(e.Job) is { Stage: JobStage.Waiting, IsPaused: true } known =>
-            Change(known with { Reason = "", IsPaused = false }),
-        SchedulerEvent.NewestModelAsked e when Find(e.Job) is { Stage: JobStage.Failed or JobStage.Aborted } known =>
-            Change(known with { Stage = JobStage.Waiting, WantsNewestModel = true }),
-        SchedulerEvent.PatientsAdded e when Find(e.Job) is { } known =>
-            Change(known with { NominalPatients = e.NominalPatients }),
+        SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } existing =>
+            Change(existing with { Reason = e.Reason, IsToEnd = true }),
+        SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } existing =>
+            Change(existing with { Reason = e.Reason, IsPaused = true }),
+        SchedulerEvent.JobResumed e when Find(e.Job) is { Stage: JobStage.Waiting, IsPaused: true } existing =>
+            Change(existing with { Reason = "", IsPaused = false }),
+        SchedulerEvent.NewestModelAsked e when Find(e.Job) is { Stage: JobStage.Failed or JobStage.Aborted } existing =>
+            Change(existing with { Stage = JobStage.Waiting, WantsNewestModel = true }),
+        SchedulerEvent.PatientsAdded e when Find(e.Job) is { } existing =>
+            Change(existing with { NominalPatients = e.NominalPatients }),
         SchedulerEvent.HospitalSuspended e => this with { Suspended = Suspended.SetItem(e.Hospital, e.Reason) },
         SchedulerEvent.HospitalResumed e => this with { Suspended = Suspended.Remove(e.Hospital) },
-        SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } known
+        SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } existing
             && e.Stage is (JobStage.Done or JobStage.Failed or JobStage.Aborted) =>
-            End(known, e),
+            End(existing, e),
         SchedulerEvent.LedgersWitnessed e => this with { Witness = Witness.Remember(e.Ledgers) },
         SchedulerEvent.RecordsWitnessed e => this with { Records = Records.Remember(e.Heads) },
-        SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } known => Change(known with { IsReviewed = true }),
+        SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } existing =>
+            Change(existing with { IsReviewed = true }),
         SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),

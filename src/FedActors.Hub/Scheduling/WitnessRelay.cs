@@ -8,8 +8,9 @@ using static FedActors.Protocol.Messages.WitnessProtocol;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// The hub's half of the exchange of <see cref="RecordHead"/>s. It journals each new head, and then shows it to its
-/// hospital and to the hospitals that watch that one. It counts time in looks, so a clock that is set changes nothing.
+/// The hub's half of the exchange of <see cref="RecordHead"/>s, by which hospitals detect a rollback. It journals each
+/// new head, and sends it back to its hospital and to the hospitals that witness that hospital. Time is counted in
+/// polls, so a change of the clock has no effect.
 /// </summary>
 internal sealed class WitnessRelay(SchedulerMachine scheduler)
 {
@@ -39,7 +40,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
             Show(hospital);
     }
 
-    // Each head costs the check of a signature, and a write. So a hospital gets one turn between two looks.
+    // Each head costs a signature check and a write. So at most one answer of a hospital is processed for each poll.
     public void OnRemembered(HeadsRemembered answer)
     {
         var partner = FindPartner(answer.Hospital);
@@ -63,13 +64,14 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
             ShowIfDue(hospital);
     }
 
-    // The number only causes a question to the hospital itself. So it needs no signature, and waits for no look.
+    // The number only causes a question to the hospital itself. So it needs no signature, and is handled without
+    // waiting for a poll.
     private void NoteDecisions(Partner partner, HeadsRemembered answer)
     {
-        var own = answer.Heads.FirstOrDefault(head => head.Hospital == answer.Hospital);
-        if (own is null || own.Decisions == partner.Decisions)
+        var ownHead = answer.Heads.FirstOrDefault(head => head.Hospital == answer.Hospital);
+        if (ownHead is null || ownHead.Decisions == partner.Decisions)
             return;
-        partner.Decisions = own.Decisions;
+        partner.Decisions = ownHead.Decisions;
         scheduler.OnOfficerDecided(answer.Hospital);
     }
 
@@ -93,12 +95,12 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
             scheduler.Relay.AskAgain(answer.Hospital);
     }
 
-    private void Remember(ImmutableArray<RecordHead> news)
+    private void Remember(ImmutableArray<RecordHead> newHeads)
     {
-        if (news.IsEmpty)
+        if (newHeads.IsEmpty)
             return;
-        scheduler.Record(new SchedulerEvent.RecordsWitnessed(scheduler.Now, news));
-        var owners = news.Select(head => head.Hospital).ToHashSet();
+        scheduler.Record(new SchedulerEvent.RecordsWitnessed(scheduler.Now, newHeads));
+        var owners = newHeads.Select(head => head.Hospital).ToHashSet();
         foreach (var hospital in Hospitals.Members.Where(hospital => ListShown(hospital).Any(owners.Contains)))
             FindPartner(hospital).LacksNews = true;
     }
@@ -130,8 +132,8 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     {
         if (!partner.IsWaiting)
             return false;
-        var haveSpoken = Hospitals.Members.Where(IsAttached).All(other => FindPartner(other).ReadAt is not null);
-        return haveSpoken || _polls - partner.StartedAt >= PollsForAnswer;
+        var haveAllAnswered = Hospitals.Members.Where(IsAttached).All(other => FindPartner(other).ReadAt is not null);
+        return haveAllAnswered || _polls - partner.StartedAt >= PollsForAnswer;
     }
 
     private IEnumerable<HospitalId> ListShown(HospitalId hospital) =>
@@ -142,7 +144,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     private Partner FindPartner(HospitalId hospital) =>
         _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new Partner());
 
-    /// <summary>The exchange with one hospital. Its times are numbers of looks.</summary>
+    /// <summary>The exchange with one hospital. Its times are numbers of polls.</summary>
     private sealed class Partner
     {
         public HeadsRemembered? Unread { get; set; }

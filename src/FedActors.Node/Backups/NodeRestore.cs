@@ -53,19 +53,20 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             var manifest = backup.Open(file, passphrase);
             var node = ReadNode(backup, manifest);
             PrivateFile.MakeFolder(node.Data);
-            using var held = FolderLock.Hold(node.Data)
+            using var folderLock = FolderLock.Hold(node.Data)
                 ?? throw Refuse("The node is running.", node.Data, "Stop it, and repeat the command.");
             BackupFolder.DeleteLeftovers(NodeBackup.Locate(nodeFile, "."));
             var keepsLedger = HasNewerLedger(node, backup);
-            var inTheWay = ListInTheWay(node, backup, keepsLedger);
-            var record = ReadLedger(keepsLedger ? node.Hospital!.Privacy!.Ledger : backup.Ledger)?.Head.Sequence;
+            var conflictingPaths = ListInTheWay(node, backup, keepsLedger);
+            var ledgerSequence =
+                ReadLedger(keepsLedger ? node.Hospital!.Privacy!.Ledger : backup.Ledger)?.Head.Sequence;
             if (node.Hospital is not null)
-                MarkGap(backup, manifest, record);
+                MarkGap(backup, manifest, ledgerSequence);
             var unfinished = new UnfinishedRestore(node.Data);
             unfinished.Mark();
-            Install(node, backup, inTheWay);
+            Install(node, backup, conflictingPaths);
             unfinished.Clear();
-            return new RestoreReport(manifest, node, record, [.. _notes]);
+            return new RestoreReport(manifest, node, ledgerSequence, [.. _notes]);
         }
         catch (FaultException e) when (e.Faults[0].Number == NodeFaults.RestoreRefused)
         {
@@ -106,7 +107,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         if (node.Storage.Provider != manifest.Storage)
             throw Refuse($"The backup has a database of {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
                 "Use the same provider. A restore does not convert a database.");
-        if (File.Exists(backup.Ledger) != node.Hospital?.Privacy is not null)
+        if (File.Exists(backup.Ledger) != (node.Hospital?.Privacy is not null))
             throw Refuse("Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
                 "Move the node file away. The restore then writes the backup's own.");
         if (KeepsDatabase && node.Storage.Postgresql is null)
@@ -141,16 +142,17 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
 
     private bool HasNewerLedger(NodeOptions node, BackupFolder backup)
     {
-        if (node.Hospital?.Privacy is not { Ledger: var path } || ReadLedger(path) is not { } present)
+        if (node.Hospital?.Privacy is not { Ledger: var path } || ReadLedger(path) is not { } currentLedger)
             return false;
         if (Contains(path, ReadLedger(backup.Ledger)!.Head))
         {
             _notes.Add($"{path} has all records of the backup's ledger, and was kept.");
             return true;
         }
-        if (Contains(backup.Ledger, present.Head) || present.Spent == default)
+        if (Contains(backup.Ledger, currentLedger.Head) || currentLedger.Spent == default)
             return false;
-        throw Refuse($"This ledger has spent {present.Spent}, and has other records than that of the backup.", path,
+        throw Refuse(
+            $"This ledger has spent {currentLedger.Spent}, and has other records than that of the backup.", path,
             "Move it to an archive, and repeat the command. If it belongs to the same patients, add this amount to the "
                 + "reconciliation with --epsilon and --delta.");
     }
@@ -177,7 +179,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         return paths;
     }
 
-    // The marks are made before anything is in place. So no crash leaves an old study log without them.
+    // Records the restore in the backup's logs before they are installed, so that no crash can leave an old study log
+    // that looks current.
     private void MarkGap(BackupFolder backup, BackupManifest manifest, long? ledgerRecord)
     {
         var results = new ResultStore(backup.Data);
@@ -194,11 +197,11 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         new ReleaseFile(backup.Data, clock).Append(ReleaseEntry.DescribeGap(manifest.TakenAt, person));
     }
 
-    private void Install(NodeOptions node, BackupFolder backup, List<string> inTheWay)
+    private void Install(NodeOptions node, BackupFolder backup, List<string> conflictingPaths)
     {
         if (node.Storage.Postgresql is { } server && !KeepsDatabase)
             DatabaseCopy.Load(backup.Database, server);
-        MoveAside(node, inTheWay);
+        MoveAside(node, conflictingPaths);
         foreach (var name in State)
             BackupFolder.Copy(Path.Combine(backup.Data, name), Path.Combine(node.Data, name));
         if (node.Storage.Postgresql is null)

@@ -17,28 +17,30 @@ namespace FedActors.Node.Configuration;
 public static class NodeFile
 {
     /// <param name="overrides">The values of <c>--set</c>, each as KEY=VALUE.</param>
-    /// <param name="logsAs">Receives the format of the log, also if the file has faults.</param>
+    /// <param name="onLogFormat">Receives the format of the log, also if the file has faults.</param>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
     public static NodeOptions Read(
-        string path, IEnumerable<string>? overrides = null, Action<LogFormat>? logsAs = null) =>
-        Read(path, [.. overrides ?? []], logsAs, excused: []);
+        string path, IEnumerable<string>? overrides = null, Action<LogFormat>? onLogFormat = null) =>
+        Read(path, [.. overrides ?? []], onLogFormat, ignoredSections: []);
 
     /// <summary>Reads where a node keeps its files. Its datasets and environments may be faulty or missing, as
     /// after the loss of a disk. Do not use them.</summary>
     /// <exception cref="FaultException">The file has other faults.</exception>
     public static NodeOptions ReadPlaces(string path) =>
-        Read(path, overrides: [], logsAs: null, excused: ["node.hospital.datasets", "node.hospital.environments"]);
+        Read(path, overrides: [], onLogFormat: null,
+            ignoredSections: ["node.hospital.datasets", "node.hospital.environments"]);
 
-    private static NodeOptions Read(string path, string[] overrides, Action<LogFormat>? logsAs, string[] excused)
+    private static NodeOptions Read(
+        string path, string[] overrides, Action<LogFormat>? onLogFormat, string[] ignoredSections)
     {
         var faults = new List<Fault>();
-        var own = NodeFileText.Parse(path, overrides);
-        var node = HoconReader.Of(own.WithFallback(ReferenceConfig.Config), "node", path, faults);
-        HoconReader.ReportStrayKeys(own, "node", path, faults);
+        var fileConfig = NodeFileText.Parse(path, overrides);
+        var node = HoconReader.Of(fileConfig.WithFallback(ReferenceConfig.Config), "node", path, faults);
+        HoconReader.ReportStrayKeys(fileConfig, "node", path, faults);
         var role = EnumNames.Read<NodeRole>(node, "role");
         // If the role is misspelled, the file's sections show which role to check.
         if (node.IsFaulty("role"))
-            role = own.HasPath("node.hospital") ? NodeRole.Hospital : NodeRole.Hub;
+            role = fileConfig.HasPath("node.hospital") ? NodeRole.Hospital : NodeRole.Hub;
         var options = new NodeOptions(
             path, role, NodeFileText.ReadFolder(node, "data"), NodeFileText.ReadFolder(node, "identity"),
             StorageSection.Read(node.Section("storage")),
@@ -50,22 +52,30 @@ public static class NodeFile
             Webhook = SecureUrl.Read(node, "webhook", node.Text("webhook", "")),
             Monitoring = ReadMonitoring(node),
         };
-        logsAs?.Invoke(options.Log);
+        onLogFormat?.Invoke(options.Log);
+        CheckHubResources(options, node, faults);
+        var otherSection = role == NodeRole.Hub ? "hospital" : "hub";
+        if (!node.IsFaulty("role") && fileConfig.HasPath($"node.{otherSection}"))
+            node.Report(HospitalFaults.SettingOfAnotherRole, $"A {EnumNames.Of(role)} has no section '{otherSection}'.",
+                otherSection, "Remove the section, or change node.role.");
+        // Mark the section as read, so that it is not also reported as an unknown key.
+        node.Section(otherSection);
+        node.Done();
+        faults.RemoveAll(
+            fault => ignoredSections.Any(section => fault.Where.Contains(section, StringComparison.Ordinal)));
+        return faults.Count == 0 ? options : throw new FaultException(faults);
+    }
+
+    private static void CheckHubResources(NodeOptions options, HoconReader node, List<Fault> faults)
+    {
         if (options is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
             && options.Hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
             node.Report(NodeFaults.HubNeedsServer,
                 "A hub with several nodes needs a database server, because its nodes share one journal.",
                 "storage.provider", "Set provider = postgresql, with the same database for every node of the hub.");
-        if (options.Hub is { Address: { } address } hub && hub.PortTakenTwice(address, path) is { } taken)
-            faults.Add(taken);
-        var other = role == NodeRole.Hub ? "hospital" : "hub";
-        if (!node.IsFaulty("role") && own.HasPath($"node.{other}"))
-            node.Report(HospitalFaults.SettingOfAnotherRole, $"A {EnumNames.Of(role)} has no section '{other}'.",
-                other, "Remove the section, or change node.role.");
-        node.Section(other);
-        node.Done();
-        faults.RemoveAll(fault => excused.Any(section => fault.Where.Contains(section, StringComparison.Ordinal)));
-        return faults.Count == 0 ? options : throw new FaultException(faults);
+        if (options.Hub is { Address: { } address } hub
+            && hub.PortTakenTwice(address, options.File) is { } portConflict)
+            faults.Add(portConflict);
     }
 
     private static IPEndPoint? ReadMonitoring(HoconReader node)
@@ -92,6 +102,7 @@ public static class NodeFile
             (int)reader.Integer("petabridge-port", 1, 65_535))
         {
             StuckAfter = reader.Duration("stuck-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30)),
+            // The setting is in MiB.
             KeptSumBytes = reader.Integer("kept-sums", 0, 1 << 24) << 20,
         };
         reader.Done();

@@ -73,6 +73,7 @@ public sealed record NodeOptions(
     }
 }
 
+/// <summary>The section <c>node.hub</c> of a node file.</summary>
 /// <param name="Listen">The address to listen on for hospitals. Empty for the host in the members file.</param>
 /// <param name="Timeout">How long a hospital may be away before rounds continue without it.</param>
 /// <param name="Management">The management endpoint; null if it is off.</param>
@@ -94,9 +95,12 @@ public sealed record HubNodeOptions(
     private const int DefaultManagementPort = 7072;
 
     /// <summary>The management port if hospitals connect to <paramref name="address"/>; 0 if it is off.</summary>
-    public int ManagementPortBeside(HostPort address) =>
-        Management is null ? 0
-            : Management.Port ?? (address.Port < FirstFreePort ? DefaultManagementPort : address.Port + 1);
+    public int ManagementPortBeside(HostPort address)
+    {
+        if (Management is null)
+            return 0;
+        return Management.Port ?? (address.Port < FirstFreePort ? DefaultManagementPort : address.Port + 1);
+    }
 
     /// <summary>A fault if two services would use the same port; else null.</summary>
     /// <param name="file">The path of the node file, for the fault.</param>
@@ -107,11 +111,11 @@ public sealed record HubNodeOptions(
             (address.Port, "address"), (ManagementPortBeside(address), "management.port"),
             (Cluster?.Self.Port ?? 0, "cluster.self"),
         ];
-        var taken = ports.GroupBy(one => one.Port, one => one.Key)
+        var conflict = ports.GroupBy(one => one.Port, one => one.Key)
             .FirstOrDefault(one => one.Key > 0 && one.Count() > 1);
-        return taken is null ? null : new Fault(NodeFaults.PortTakenTwice,
-            $"Port {taken.Key} is set for {string.Join(" and for ", taken)}.",
-            $"{file}: node.hub.{taken.Last()}",
+        return conflict is null ? null : new Fault(NodeFaults.PortTakenTwice,
+            $"Port {conflict.Key} is set for {string.Join(" and for ", conflict)}.",
+            $"{file}: node.hub.{conflict.Last()}",
             "Write another port. "
             + "For the management port, auto is one above the hospitals' port, or 7072 if that is below 1024.");
     }

@@ -15,8 +15,9 @@ namespace FedActors.Node.Hosting;
 internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock, ILogger<StudyLogWatcher> log)
     : IHostedService, IAsyncDisposable
 {
-    // A job adds releases all the time. They are announced when it has rested, and otherwise after so many looks. An
-    // announcement between two rounds could delay the next offer by a round trip.
+    // A running job adds releases continuously. They are announced after IdlePolls polls without a new release, or at
+    // the latest after MaxPollsForReleases. An announcement between two rounds could delay the next offer by a round
+    // trip.
     private const int IdlePolls = 8;
     private const int MaxPollsForReleases = 20;
 
@@ -73,7 +74,7 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
         }
     }
 
-    // A disk that hangs must not collect threads.
+    // Skips this poll if the previous one still runs, so that a hanging disk does not block more and more threads.
     private void Look()
     {
         if (!_looking.TryEnter())
@@ -100,7 +101,7 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
         }
     }
 
-    // The logger writes later, on its own thread. So the bookmark follows one look behind: a crash may repeat a line.
+    // The logger writes later, on its own thread. So the bookmark follows one poll behind: a crash may repeat a line.
     private void SaveBookmark()
     {
         if (_saved != _logged && hospital.StudyLog.Logged.TryWrite(_logged))
@@ -136,11 +137,12 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
             log.LogInformation(
                 "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "
                     + "entry {Entry} of the book",
-                note.Kind, UntrustedText.Safe(note.Subject), Name(note.Officer), Name(account), $"{at:u}", entry);
+                note.Kind, UntrustedText.Safe(note.Subject), FormatName(note.Officer), FormatName(account), $"{at:u}",
+                entry);
             _logged = entry;
         }
 
-        static string Name(string? text) => string.IsNullOrEmpty(text) ? "none" : UntrustedText.Safe(text);
+        static string FormatName(string? text) => string.IsNullOrEmpty(text) ? "none" : UntrustedText.Safe(text);
     }
 
     private bool AreReleasesDue()

@@ -112,14 +112,7 @@ internal sealed class HospitalRole : INodeRole
     public Task StartAsync(ActorSystem system)
     {
         _log = system.Log;
-        _log.Info("{Patients}", _patients.Remember(_options.Data));
-        foreach (var note in _patients.Loaded.Notes)
-            _log.Warning("{Note}", note);
-        foreach (var dataset in _patients.Loaded.Datasets)
-        {
-            foreach (var fault in dataset.Faults)
-                _log.Error("New studies cannot use dataset {Dataset}: {Fault}", dataset.Name, fault);
-        }
+        LogDatasetStatus();
         if (StudyLog.Read().Damage is { } damage)
             _log.Error("{Fault}", damage);
         if (_hospital.Privacy is { } files)
@@ -153,6 +146,18 @@ internal sealed class HospitalRole : INodeRole
         _membership?.Dispose();
         await _patients.Loaded.Data.DisposeAsync();
         Privacy?.Ledger?.Dispose();
+    }
+
+    private void LogDatasetStatus()
+    {
+        _log.Info("{Patients}", _patients.Remember(_options.Data));
+        foreach (var note in _patients.Loaded.Notes)
+            _log.Warning("{Note}", note);
+        foreach (var dataset in _patients.Loaded.Datasets)
+        {
+            foreach (var fault in dataset.Faults)
+                _log.Error("New studies cannot use dataset {Dataset}: {Fault}", dataset.Name, fault);
+        }
     }
 
     private IActorRef StartAgent(ActorSystem system)
@@ -196,10 +201,10 @@ internal sealed class HospitalRole : INodeRole
 
     private RollbackDetector CreateKeeper(HospitalSite site)
     {
-        var others = new WitnessFile(_options.Data, text => _log.Warning("{Trouble}", text));
-        return new RollbackDetector(site, StudyLog, Releases, others.Read(), line => MachineHost.Write(_log, line))
+        var witnessFile = new WitnessFile(_options.Data, text => _log.Warning("{Trouble}", text));
+        return new RollbackDetector(site, StudyLog, Releases, witnessFile.Read(), line => MachineHost.Write(_log, line))
         {
-            Save = others.TryWrite,
+            Save = witnessFile.TryWrite,
             OnWitnessed = entries => StudyLog.Witnessed.TryWrite(entries),
         };
     }
@@ -272,8 +277,8 @@ internal sealed class HospitalRole : INodeRole
     // Only one node of the hub may have the new file so far.
     private async Task FetchMembersAsync(ImmutableArray<HostPort> nodes, CancellationToken cancellationToken)
     {
-        var known = _identity.Roster.Version;
-        for (var first = 0; first < nodes.Length && _identity.Roster.Version == known; first++)
+        var knownVersion = _identity.Roster.Version;
+        for (var first = 0; first < nodes.Length && _identity.Roster.Version == knownVersion; first++)
             await _membership!.RefreshAsync(_identity, nodes[first..], cancellationToken);
     }
 
@@ -292,7 +297,8 @@ internal sealed class HospitalRole : INodeRole
             policy, ledger, refusal, SecureRandomSource.Instance, _clock, PatientSource.PatientColumn);
     }
 
-    // Only a hospital's first ledger needs no decision.
+    // Records the scope of the hospital's first ledger automatically. A later change of scope needs an officer's
+    // decision.
     private void NoteLedger(PrivacyLedger ledger, string path)
     {
         var first = new StudyEvent.ScopeRecorded(_clock.GetUtcNow(), PrivacyScope.Identify(ledger), "", "");
@@ -301,7 +307,8 @@ internal sealed class HospitalRole : INodeRole
             StudyLog.Write(studyLog => studyLog.Scope is null ? first : null);
             if (StudyLog.Read().Scope?.Scope.FindChange(ledger) is { } change)
                 _log.Error("{Fault}", change);
-            // A reconciliation needs a stopped node, and knows no node file. It reaches the log through the study log.
+            // Copy reconciliations to the study log. The command that makes them runs while the node is stopped, and
+            // has no access to the node file.
             foreach (var entry in ledger.ReconciledAt < 0 ? [] : new LedgerMaintenance(path).ListReconciliations())
                 StudyLog.Write(log => log.Reconciliations.Contains(entry.Record) ? null : entry);
         }

@@ -26,28 +26,28 @@ internal sealed class HubRole : INodeRole
     private readonly HubNodeOptions _hub;
     private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
-    private readonly IUserRoutes _people;
+    private readonly IUserRoutes _userRoutes;
     private HospitalPort? _port;
 
     /// <exception cref="FaultException">The ports or the storage cannot be used.</exception>
     public HubRole(
-        NodeOptions options, MemberIdentity identity, DataFolder folder, TimeProvider clock, IUserRoutes people,
+        NodeOptions options, MemberIdentity identity, DataFolder folder, TimeProvider clock, IUserRoutes userRoutes,
         ILogger<HubRole> log)
     {
-        _people = people;
+        _userRoutes = userRoutes;
         _options = options;
         _hub = options.Hub!;
         _identity = identity;
         _clock = clock;
-        foreach (var awaited in _hub.Cluster?.Hospitals.Except(_identity.Roster.Hospitals) ?? [])
+        foreach (var hospital in _hub.Cluster?.Hospitals.Except(_identity.Roster.Hospitals) ?? [])
             log.LogWarning("node.hub.cluster.hospitals names {Hospital}, which is not admitted. It can join as soon as "
-                + "the office admits it", awaited);
+                + "the office admits it", hospital);
         folder.Claim();
         if (_hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
             return;
         Address = _hub.Address ?? _identity.HubAddress;
-        if (_hub.PortTakenTwice(Address, options.File) is { } taken)
-            throw new FaultException(taken);
+        if (_hub.PortTakenTwice(Address, options.File) is { } portConflict)
+            throw new FaultException(portConflict);
         Database = StateDatabase.Open(options.Storage, options.Data);
     }
 
@@ -127,11 +127,11 @@ internal sealed class HubRole : INodeRole
         [
             .. cluster.Members.Select(member =>
             {
-                var isThere = !cluster.Unreachable.Contains(member);
+                var isReachable = !cluster.Unreachable.Contains(member);
                 return new HubNode(
                     $"{member.Address.Host}:{member.Address.Port}", [.. HubCluster.RolesOf(member)],
-                    isThere ? member.Status.ToString().ToLowerInvariant() : "unreachable",
-                    isThere && member.Equals(oldest))
+                    isReachable ? member.Status.ToString().ToLowerInvariant() : "unreachable",
+                    isReachable && member.Equals(oldest))
                 {
                     Version = $"{member.AppVersion}",
                 };
@@ -152,7 +152,8 @@ internal sealed class HubRole : INodeRole
 
     private async Task OpenPortAsync(ActorSystem system, IActorRef gateway, HospitalFiles files, HostPort address)
     {
-        var services = new PortServices(Operators.Requests!, _people.AddServices, app => _people.AddTo(app, Operators))
+        var services =
+            new PortServices(Operators.Requests!, _userRoutes.AddServices, app => _userRoutes.AddTo(app, Operators))
         {
             Cluster = _hub.Cluster,
             Hub = Operators,
@@ -188,9 +189,10 @@ internal sealed class HubRole : INodeRole
             leader.Tell(new LeaderProtocol.Lead());
             return;
         }
-        var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
+        var singletonSettings = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
         var singleton =
-            ClusterSingletonManager.Props(LeaderSingleton.Props(leader), new LeaderProtocol.Resign(), turns);
+            ClusterSingletonManager.Props(
+                LeaderSingleton.Props(leader), new LeaderProtocol.Resign(), singletonSettings);
         system.ActorOf(singleton, "turn");
     }
 
@@ -200,13 +202,14 @@ internal sealed class HubRole : INodeRole
         var cluster = Cluster.Get(system);
         var found = cluster.State.Members
             .Where(member => member.HasRole(ClusterRole.Aggregating)
-                && !member.UniqueAddress.Equals(cluster.SelfUniqueAddress) && IsThere(member))
+                && !member.UniqueAddress.Equals(cluster.SelfUniqueAddress) && IsUpAndReachable(member))
             .OrderBy(member => member.Address, Akka.Cluster.Member.AddressOrdering).FirstOrDefault();
         return found is null
             ? null
-            : new AggregatorNode(HubCluster.AggregatorsOf(found.Address, system), () => IsThere(found));
+            : new AggregatorNode(HubCluster.AggregatorsOf(found.Address, system), () => IsUpAndReachable(found));
 
-        bool IsThere(Akka.Cluster.Member member) => cluster.State.Members.Any(one => one.Status == MemberStatus.Up
+        bool IsUpAndReachable(Akka.Cluster.Member member) =>
+            cluster.State.Members.Any(one => one.Status == MemberStatus.Up
             && one.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);
     }
 }

@@ -24,7 +24,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     // The hub limits a hospital's connections, and its rounds need some.
     private const int MaxRequests = 2;
 
-    // These times measure nothing of the federation, so they do not follow the node's clock.
+    // Retry delays use real time, and not the node's injectable clock.
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(15);
 
@@ -69,7 +69,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
         if (_obstacles.TryGetValue(job.Hash, out var obstacle))
             return obstacle;
         // The hub does not list a running job again for a hospital that has restarted.
-        ImmutableInterlocked.Update(ref _asked, asked => asked.Add(job.Hash));
+        ImmutableInterlocked.Update(ref _asked, jobs => jobs.Add(job.Hash));
         Wake();
         return InTransit;
     }
@@ -115,23 +115,23 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
             _obstacles.Remove(ended, out _);
 
         // Until the hub has listed its jobs, each one may be unfinished.
-        var unknown = hasHeardHub ? [] : RequiredFiles.List(studyLog, now, _ => true, limit);
-        _store.KeepOnly(admitted.Concat(unknown.Select(demand => demand.Job.Terms)));
+        var possiblyUnfinished = hasHeardHub ? [] : RequiredFiles.List(studyLog, now, _ => true, limit);
+        _store.KeepOnly(admitted.Concat(possiblyUnfinished.Select(demand => demand.Job.Terms)));
         _store.WriteObstacles(
             _obstacles.Where(job => job.Value is not null).ToDictionary(job => $"{job.Key}", job => $"{job.Value}"));
     }
 
     // A job that was aborted can still release its newest model, and replays its sums for that.
     private bool IsUnfinished(JobEntry job) => _asked.Contains(job.Hash) || _asked.Contains(job.Signed.Job.Hash)
-        || job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, JobFileKind.Result));
+        || (job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, JobFileKind.Result)));
 
     // A job that has begun has passed these checks. A busy machine must not make it fail now.
     private Fault? Check(RequiredFiles demand)
     {
         if (demand.IsAboveLimit)
             return AboveLimit;
-        if (!demand.HasBegun && Networks.CheckEnvironment(demand.Job, undecided: InTransit) is { } unfit)
-            return unfit;
+        if (!demand.HasBegun && Networks.CheckEnvironment(demand.Job, undecided: InTransit) is { } environmentFault)
+            return environmentFault;
         if (FindMissing(demand.Job.Terms) is not null)
             return InTransit;
         return demand.HasBegun ? null : Networks.CheckDescription(demand.Job);
@@ -155,7 +155,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
     private async Task DownloadAsync(JobTerms job, AttachedFile file)
     {
         string? problem = null;
-        for (var pause = FirstPause; IsWanted(job, file); pause = pause < MaxPause ? pause * 1.2 : MaxPause)
+        for (var delay = FirstPause; IsWanted(job, file); delay = delay < MaxPause ? delay * 1.2 : MaxPause)
         {
             try
             {
@@ -174,7 +174,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
                         file.Name, job.FullName, e.Message);
                 problem = e.Message;
             }
-            await Task.Delay(pause, _stop.Token);
+            await Task.Delay(delay, _stop.Token);
         }
     }
 

@@ -44,42 +44,42 @@ public sealed class KeyExchange : IDisposable
 
     /// <summary>Checks the members, and packs an envelope for each. The same members get the same answer
     /// again.</summary>
-    /// <param name="allowed">The hospitals of the job's study, sorted.</param>
+    /// <param name="studyHospitals">The hospitals of the job's study, sorted.</param>
     /// <exception cref="FaultException">The list is refused. Dispose this object then.</exception>
     public KeyProtocol.Keys Answer(
-        KeyProtocol.Members members, ImmutableArray<HospitalId> allowed, JobKeys known, Signer self)
+        KeyProtocol.Members members, ImmutableArray<HospitalId> studyHospitals, JobKeys jobKeys, Signer self)
     {
         var generation = KeyAnnouncement.NameGeneration(members.Announcements);
         if (Sent?.Generation == generation)
             return Sent;
         if (Sent is not null)
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of members.");
-        Check(members.Announcements, allowed, self.Roster);
+        Check(members.Announcements, studyHospitals, self.Roster);
         _announcements = members.Announcements;
         _members = [.. _announcements.Select(announcement => announcement.Hospital)];
         if (_announcements[0].Hospital == self.Hospital)
             _newKey = SecretKey.Draw(self.Random);
         var keyId = _newKey?.Identify() ?? default;
-        using var keys = known.Export(_newKey);
+        using var keys = jobKeys.Export(_newKey);
         ImmutableArray<KeyEnvelope> envelopes = [.. Others.Select(other => Pack(other, generation, keyId, keys, self))];
         return Sent = new KeyProtocol.Keys(members.Id, self.Hospital, generation, keyId, envelopes);
     }
 
     /// <summary>Opens the envelopes of all other members. Dispose this object afterwards.</summary>
-    /// <param name="known">Gets all keys from the envelopes, and the last rounds of all but the new one. Store them
+    /// <param name="jobKeys">Gets all keys from the envelopes, and the last rounds of all but the new one. Store them
     /// before the key generation's first upload.</param>
     /// <exception cref="FaultException">An envelope is missing or wrong.</exception>
-    public KeyGeneration Complete(ImmutableArray<KeyEnvelope> envelopes, JobKeys known, Signer self)
+    public KeyGeneration Complete(ImmutableArray<KeyEnvelope> envelopes, JobKeys jobKeys, Signer self)
     {
         var generation = Sent!.Generation;
         if (!envelopes.Select(envelope => envelope.From).SequenceEqual(Others.Select(other => other.Hospital)))
             throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The keys of a member are missing.");
         foreach (var keyEnvelope in envelopes)
             Unpack(keyEnvelope, generation, self);
-        var keyId = _newKey is null ? CheckNewKey(envelopes[0], known) : Sent.KeyId;
-        using var older = CollectOlderKeys(known);
-        known.Import(older.Span);
-        known.Add(_newKey is null ? _pairs[envelopes[0].From].Keys![^SecretKey.Size..] : _newKey.Span);
+        var keyId = _newKey is null ? CheckNewKey(envelopes[0], jobKeys) : Sent.KeyId;
+        using var olderKeys = CollectOlderKeys(jobKeys);
+        jobKeys.Import(olderKeys.Span);
+        jobKeys.Add(_newKey is null ? _pairs[envelopes[0].From].Keys![^SecretKey.Size..] : _newKey.Span);
         var links = _pairs.ToDictionary(
             pair => pair.Key, pair => pair.Value.DeriveLink(generation, self.Hospital < pair.Key));
         return new KeyGeneration(generation, keyId, _announcements, links, self);
@@ -100,10 +100,11 @@ public sealed class KeyExchange : IDisposable
     private IEnumerable<KeyAnnouncement> Others =>
         _announcements.Where(announcement => announcement.Hospital != Announcement.Hospital);
 
-    private void Check(ImmutableArray<KeyAnnouncement> announcements, ImmutableArray<HospitalId> allowed, Roster roster)
+    private void Check(
+        ImmutableArray<KeyAnnouncement> announcements, ImmutableArray<HospitalId> studyHospitals, Roster roster)
     {
         ImmutableArray<HospitalId> names = [.. announcements.Select(announcement => announcement.Hospital)];
-        if (names.Length > Thresholds.MaxHospitals || !HospitalSet.IsSortedSubset(names, allowed))
+        if (names.Length > Thresholds.MaxHospitals || !HospitalSet.IsSortedSubset(names, studyHospitals))
             throw SumFaults.Refuse(
                 SumFaults.SecaggNotInvited, "The members are not hospitals of the study, or one is named twice.");
         if (!announcements.Contains(Announcement))
@@ -149,14 +150,14 @@ public sealed class KeyExchange : IDisposable
 
     // Each key ends at the highest round that a member with this key has reached. A member without the key must not
     // count: it may have gone on for many rounds since a holder of the key was revoked.
-    private SecretBuffer CollectOlderKeys(JobKeys known)
+    private SecretBuffer CollectOlderKeys(JobKeys jobKeys)
     {
-        using var own = known.Export();
-        using var all = new JobKeys();
+        using var ownKeys = jobKeys.Export();
+        using var mergedKeys = new JobKeys();
         foreach (var announcement in _announcements.OrderByDescending(keyAnnouncement => keyAnnouncement.LastRound))
-            all.Import(announcement.Hospital == Announcement.Hospital
-                ? own.Span : ReadOlderKeys(announcement.Hospital), announcement.LastRound);
-        return all.Export();
+            mergedKeys.Import(announcement.Hospital == Announcement.Hospital
+                ? ownKeys.Span : ReadOlderKeys(announcement.Hospital), announcement.LastRound);
+        return mergedKeys.Export();
     }
 
     private Span<byte> ReadOlderKeys(HospitalId member)
@@ -165,20 +166,21 @@ public sealed class KeyExchange : IDisposable
         return member == _announcements[0].Hospital ? keys[..^SecretKey.Size] : keys.Span;
     }
 
-    // An older key would be known to former members.
-    private Digest CheckNewKey(KeyEnvelope first, JobKeys known)
+    // Checks that the first member has sent the key that it names, and that this key is new. Former members would know
+    // an older key.
+    private Digest CheckNewKey(KeyEnvelope first, JobKeys jobKeys)
     {
         var keys = _pairs[first.From].Keys!;
         using var last = keys.Length < SecretKey.Size ? null : SecretKey.Copy(keys[^SecretKey.Size..]);
-        if (last?.Identify() != first.KeyId || known.Find(first.KeyId) is not null)
+        if (last?.Identify() != first.KeyId || jobKeys.Find(first.KeyId) is not null)
             throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"{first.From} has not sent the new key that it names.");
         return first.KeyId;
     }
 
     /// <summary>The secrets that this hospital shares with one other member.</summary>
-    /// <param name="curve">From ECDH.</param>
+    /// <param name="ecdhSecret">From ECDH.</param>
     /// <param name="sent">The ML-KEM secret that this hospital has drawn.</param>
-    internal sealed class Pair(SecretKey curve, SecretKey sent) : IDisposable
+    internal sealed class Pair(SecretKey ecdhSecret, SecretKey sent) : IDisposable
     {
         public SecretKey Sent => sent;
 
@@ -188,9 +190,9 @@ public sealed class KeyExchange : IDisposable
         /// <summary>The content of the other member's box.</summary>
         public SecretBuffer? Keys { get; set; }
 
-        public SecretKey DeriveBoxKey(Digest generation, SecretKey lattice, HospitalId from, HospitalId to)
+        public SecretKey DeriveBoxKey(Digest generation, SecretKey kemSecret, HospitalId from, HospitalId to)
         {
-            using var root = SecretKey.Extract(generation, WriteSecrets().Bytes(lattice.Span));
+            using var root = SecretKey.Extract(generation, WriteSecrets().Bytes(kemSecret.Span));
             return root.Derive(new CanonicalWriter("FA/ring/v1").Hospital(from).Hospital(to));
         }
 
@@ -204,12 +206,12 @@ public sealed class KeyExchange : IDisposable
 
         public void Dispose()
         {
-            curve.Dispose();
+            ecdhSecret.Dispose();
             sent.Dispose();
             Received?.Dispose();
             Keys?.Dispose();
         }
 
-        private CanonicalWriter WriteSecrets() => new CanonicalWriter("FA/secrets/v1").Bytes(curve.Span);
+        private CanonicalWriter WriteSecrets() => new CanonicalWriter("FA/secrets/v1").Bytes(ecdhSecret.Span);
     }
 }

@@ -13,7 +13,7 @@ namespace FedActors.Protocol.Messages;
 /// RoundSupervisor ↔ HospitalAgent, one attempt. SecureAggregation.md has the rules. A direct attempt:
 /// <code>
 ///   supervisor                           hospital
-///      │ ── Offered, with the last sum ──▶ │   opens and folds the sum, derives the step, answers, masks
+///      │ ── Offered, with the last sum ──▶ │   decrypts and applies the sum, computes and masks its update
 ///      │ ◀──────────────────────── Upload ─ │
 /// </code>
 /// A guarded attempt survives dropouts:
@@ -100,9 +100,9 @@ public static class RoundProtocol
         /// reads all words.</summary>
         public Upload NamePieces()
         {
-            var pieces = PieceChecksums.Compute(Vector.Words.Bytes.AsMemory());
-            var words = Vector.Words with { File = Digest.Of(pieces.Span) };
-            return this with { Pieces = pieces, Vector = Vector with { Words = words } };
+            var checksums = PieceChecksums.Compute(Vector.Words.Bytes.AsMemory());
+            var words = Vector.Words with { File = Digest.Of(checksums.Span) };
+            return this with { Pieces = checksums, Vector = Vector with { Words = words } };
         }
 
         public ICarriesPayload With(Payload payload) => this with { Vector = Vector with { Words = payload } };
@@ -266,7 +266,7 @@ public enum DropReason
     /// <summary>The hospital keeps the rest of its privacy budget for another job that is about to begin.</summary>
     BudgetReserved = 13,
 
-    /// <summary>A sum has failed the hospital's check. It was not folded.</summary>
+    /// <summary>A sum has failed the hospital's check. It was not applied.</summary>
     Rejected = 14,
 
     /// <summary>The job has no further step.</summary>

@@ -1,5 +1,5 @@
-//  Keyed checksums of the pieces of an upload
-//      key, GMAC(key, 0, piece 0), GMAC(key, 1, piece 1), ... The key is the SHA-256 of the first piece. That piece is
+//  Keyed checksums of the chunks of an upload
+//      key, GMAC(key, 0, chunk 0), GMAC(key, 1, chunk 1), ... The key is the SHA-256 of the first chunk. That chunk is
 //      masked, so nobody can guess the key. And a repeated message has the same checksums.
 //  Source:   NIST SP 800-38D. SHA-256 would take up to ten times as long, on both sides.
 //  Protects: against damage, and against a third party's bytes. The checksums travel in the hospital's signed message,
@@ -12,52 +12,52 @@ using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Payloads;
 
-/// <summary>Lets the hub check and use a piece of a file before the rest has arrived.</summary>
+/// <summary>Lets the hub check and use a chunk of a file before the rest has arrived.</summary>
 public static class PieceChecksums
 {
-    /// <summary>The length of each piece but the last.</summary>
+    /// <summary>The length of each chunk but the last.</summary>
     public const int PieceBytes = 1 << 16;
 
     private const int KeyBytes = SHA256.HashSizeInBytes;
     private const int NonceBytes = 12;
     private const int ChecksumBytes = 16;
 
-    /// <summary>The key and the checksum of each piece, on all cores.</summary>
+    /// <summary>The key and the checksum of each chunk, on all cores.</summary>
     public static ByteString Compute(ReadOnlyMemory<byte> file)
     {
-        var all = new byte[Measure(file.Length)];
-        SHA256.HashData(file.Span[..Math.Min(PieceBytes, file.Length)], all);
+        var checksums = new byte[Measure(file.Length)];
+        SHA256.HashData(file.Span[..Math.Min(PieceBytes, file.Length)], checksums);
         ParallelChunks.Run(file.Length, (start, length) =>
         {
-            using var gmac = new AesGcm(all.AsSpan(0, KeyBytes), ChecksumBytes);
+            using var gmac = new AesGcm(checksums.AsSpan(0, KeyBytes), ChecksumBytes);
             for (var at = start; at < start + length; at += PieceBytes)
             {
-                var piece = file.Span.Slice(at, Math.Min(PieceBytes, start + length - at));
-                Write(gmac, at, piece, all.AsSpan(Locate(at), ChecksumBytes));
+                var chunk = file.Span.Slice(at, Math.Min(PieceBytes, start + length - at));
+                Write(gmac, at, chunk, checksums.AsSpan(Locate(at), ChecksumBytes));
             }
         });
-        return ByteString.Own(all);
+        return ByteString.Own(checksums);
     }
 
-    /// <summary>The bytes that <see cref="Compute"/> returns for a file with this length.</summary>
+    /// <summary>The number of bytes that <see cref="Compute"/> returns for a file of this length.</summary>
     public static long Measure(long length) => KeyBytes + (length + PieceBytes - 1) / PieceBytes * ChecksumBytes;
 
-    /// <summary>Whether these bytes are the piece that begins at this offset.</summary>
-    public static bool Match(ByteString checksums, long offset, ReadOnlySpan<byte> piece)
+    /// <summary>Whether these bytes are the chunk that begins at this offset.</summary>
+    public static bool Match(ByteString checksums, long offset, ReadOnlySpan<byte> chunk)
     {
         using var gmac = new AesGcm(checksums.Span[..KeyBytes], ChecksumBytes);
         Span<byte> checksum = stackalloc byte[ChecksumBytes];
-        Write(gmac, offset, piece, checksum);
+        Write(gmac, offset, chunk, checksum);
         return CryptographicOperations.FixedTimeEquals(checksum, checksums.Span.Slice(Locate(offset), ChecksumBytes));
     }
 
     // GMAC is GCM that encrypts nothing.
-    private static void Write(AesGcm gmac, long offset, ReadOnlySpan<byte> piece, Span<byte> checksum)
+    private static void Write(AesGcm gmac, long offset, ReadOnlySpan<byte> chunk, Span<byte> checksum)
     {
         Span<byte> nonce = stackalloc byte[NonceBytes];
         nonce.Clear();
         BinaryPrimitives.WriteInt64LittleEndian(nonce, offset / PieceBytes);
-        gmac.Encrypt(nonce, plaintext: [], ciphertext: [], checksum, associatedData: piece);
+        gmac.Encrypt(nonce, plaintext: [], ciphertext: [], checksum, associatedData: chunk);
     }
 
     private static int Locate(long offset) => KeyBytes + (int)(offset / PieceBytes) * ChecksumBytes;

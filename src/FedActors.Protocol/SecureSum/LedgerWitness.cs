@@ -30,11 +30,13 @@ public sealed class LedgerWitness
     /// hospitals and not with its square.
     /// </summary>
     /// <param name="roster">Sorted by id.</param>
-    public static ImmutableArray<HospitalId> Watched(HospitalId by, ImmutableArray<HospitalId> roster)
+    public static ImmutableArray<HospitalId> Watched(HospitalId watcher, ImmutableArray<HospitalId> roster)
     {
-        var own = roster.BinarySearch(by);
+        var ownIndex = roster.BinarySearch(watcher);
         var count = Math.Min(MaxWatched, roster.Length - 1);
-        return own < 0 ? [] : [.. Enumerable.Range(own + 1, count).Select(index => roster[index % roster.Length])];
+        return ownIndex < 0
+            ? []
+            : [.. Enumerable.Range(ownIndex + 1, count).Select(index => roster[index % roster.Length])];
     }
 
     /// <summary>All heads of one hospital.</summary>
@@ -56,30 +58,31 @@ public sealed class LedgerWitness
 
     /// <summary>Adds heads whose signatures were already checked. Ignores heads that are not later than the known ones.
     /// </summary>
-    public LedgerWitness Remember(params IEnumerable<SignedLedgerHead> heads) => heads.Aggregate(this, (known, head) =>
-        known.IsAhead(head) ? known.With(head) : known);
+    public LedgerWitness Remember(params IEnumerable<SignedLedgerHead> heads) =>
+        heads.Aggregate(this, (witness, head) =>
+        witness.IsAhead(head) ? witness.With(head) : witness);
 
     /// <summary>
     /// The known head that contradicts the head that a hospital shows: a later head of the same ledger, or a different
     /// one at the same record. If the hospital shows none, every known head contradicts it. Null if there is no
     /// contradiction.
     /// </summary>
-    public SignedLedgerHead? Against(HospitalId hospital, SignedLedgerHead? shown)
+    public SignedLedgerHead? Against(HospitalId hospital, SignedLedgerHead? shownHead)
     {
-        if (shown is null)
+        if (shownHead is null)
             return Of(hospital).FirstOrDefault();
-        return Find(hospital, shown.Scope) is { } known
-            && (known.Head.Sequence > shown.Head.Sequence
-                || (known.Head.Sequence == shown.Head.Sequence && known.Head.Hash != shown.Head.Hash))
-            ? known
-            : null;
+        if (Find(hospital, shownHead.Scope) is not { } knownHead)
+            return null;
+        var isRolledBack = knownHead.Head.Sequence > shownHead.Head.Sequence;
+        var isForked = knownHead.Head.Sequence == shownHead.Head.Sequence && knownHead.Head.Hash != shownHead.Head.Hash;
+        return isRolledBack || isForked ? knownHead : null;
     }
 
     private SignedLedgerHead? Find(HospitalId hospital, string scope) => Of(hospital).Find(head => head.Scope == scope);
 
     /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
-    public bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } known
-        ? known.Head.Sequence < head.Head.Sequence
+    public bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } knownHead
+        ? knownHead.Head.Sequence < head.Head.Sequence
         : Of(head.Hospital).Count < MaxScopes;
 
     private LedgerWitness With(SignedLedgerHead head) =>

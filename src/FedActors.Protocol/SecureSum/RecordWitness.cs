@@ -5,9 +5,10 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Protocol.SecureSum;
 
 /// <summary>
-/// Remembers the hospitals' <see cref="RecordHead"/>s. The hub and the hospitals each keep a witness. A node that has
-/// started from an old copy can outgrow the records that it has lost. So a head replaces only a head of its own run,
-/// and the witness keeps the highest few runs. Immutable.
+/// Stores the <see cref="RecordHead"/>s of the hospitals, so that a rollback of their logs can be detected. The hub and
+/// each hospital keep a witness. A run is one start of a node. After a rollback, a log can grow longer than the log
+/// that was lost. So a head replaces only a head of the same run, and the witness keeps the highest heads of a few
+/// runs. Immutable.
 /// </summary>
 public sealed class RecordWitness
 {
@@ -40,17 +41,17 @@ public sealed class RecordWitness
 
     /// <summary>Adds heads whose signatures were already checked.</summary>
     public RecordWitness Remember(params IEnumerable<RecordHead> heads) =>
-        heads.Aggregate(this, (known, head) => known.Lacks(head) ? known.With(head) : known);
+        heads.Aggregate(this, (witness, head) => witness.Lacks(head) ? witness.With(head) : witness);
 
     /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
     public bool Lacks(RecordHead head)
     {
-        var known = Of(head.Hospital).FindAll(other => other.Key == head.Key);
-        if (known.Exists(head.HasSameEnds))
+        var knownHeads = Of(head.Hospital).FindAll(other => other.Key == head.Key);
+        if (knownHeads.Exists(head.HasSameEnds))
             return false;
-        if (known.Find(other => other.Run == head.Run) is { } earlier)
+        if (knownHeads.Find(other => other.Run == head.Run) is { } earlier)
             return head.IsAfter(earlier);
-        return known.Count < MaxRuns || head.IsAfter(known[^1]);
+        return knownHeads.Count < MaxRuns || head.IsAfter(knownHeads[^1]);
     }
 
     private RecordWitness With(RecordHead head)

@@ -20,14 +20,14 @@ internal static class ShareDecoder
     /// <param name="shares">32 bytes for each position, in the same order.</param>
     /// <param name="threshold">Shares that determine the secret.</param>
     /// <param name="secret">32 bytes; receives the secret if the result is true.</param>
-    /// <param name="wrong">Receives for each share whether it is wrong.</param>
+    /// <param name="isWrong">Receives for each share whether it is wrong.</param>
     /// <returns>False if there are too many wrong shares.</returns>
     public static bool TryDecode(
-        ReadOnlySpan<ushort> positions, ReadOnlySpan<byte> shares, int threshold, Span<byte> secret, Span<bool> wrong)
+        ReadOnlySpan<ushort> positions, ReadOnlySpan<byte> shares, int threshold, Span<byte> secret, Span<bool> isWrong)
     {
         if (positions.Length < threshold || shares.Length != positions.Length * ShamirSecretSharing.Size)
             throw new ArgumentException("There are too few shares, or not one for each position.", nameof(shares));
-        wrong.Clear();
+        isWrong.Clear();
         var values = new UInt128[positions.Length];
         for (var element = 0; element < 2; element++)
         {
@@ -38,11 +38,11 @@ internal static class ShareDecoder
                 return false;
             BinaryField128.Write(secret[offset..], polynomial.Length == 0 ? 0 : polynomial[0]);
             for (var i = 0; i < values.Length; i++)
-                wrong[i] |= Evaluate(polynomial, positions[i]) != values[i];
+                isWrong[i] |= Evaluate(polynomial, positions[i]) != values[i];
             Wipe(polynomial);
         }
         Wipe(values);
-        return wrong.Count(true) <= Radius(positions.Length, threshold);
+        return isWrong.Count(true) <= Radius(positions.Length, threshold);
     }
 
     /// <summary>
@@ -51,12 +51,12 @@ internal static class ShareDecoder
     private static UInt128[]? Decode(ReadOnlySpan<ushort> positions, UInt128[] values, int threshold)
     {
         var m = positions.Length;
-        UInt128[] all = [1];                                                    // product of (x + x_i)
+        UInt128[] vanishingPolynomial = [1]; // product of (x + x_i)
         foreach (var position in positions)
-            all = TimesLinear(all, position);
+            vanishingPolynomial = TimesLinear(vanishingPolynomial, position);
         var interpolated = Interpolate(positions, values);
 
-        UInt128[] r0 = all, r1 = interpolated, v0 = [], v1 = [1];
+        UInt128[] r0 = vanishingPolynomial, r1 = interpolated, v0 = [], v1 = [1];
         while (2 * Degree(r1) >= m + threshold)
         {
             var (quotient, remainder) = Divide(r0, r1);

@@ -4,7 +4,8 @@ using FedActors.Protocol.Cryptography;
 namespace FedActors.Protocol.Studies;
 
 /// <summary>
-/// Why a hospital answers a job: a named person signed it, within a study that the hospital approved.
+/// A hospital's authorization to run a job: a named person has signed the job, within a study that the hospital has
+/// approved.
 /// </summary>
 /// <param name="Study">The version that the job names.</param>
 /// <param name="Snapshot">The SHA-256 of the study's rows. It never leaves the hospital.</param>
@@ -16,6 +17,9 @@ public sealed record JobAuthorization(SignedStudy Study, SignedJob Job, Digest S
     /// <summary>The people who may read the result now. An amendment can have changed them.</summary>
     public ImmutableArray<string> Readers { get; init; } = Study.Plan.People;
 
-    /// <summary>Whether a session under the other authorization of this job can go on.</summary>
+    /// <summary>
+    /// Whether both authorizations of a job cover the same data and the same readers. If not, a session that began
+    /// under one of them must not continue under the other.
+    /// </summary>
     public bool IsSameAs(JobAuthorization other) => Snapshot == other.Snapshot && Readers.SequenceEqual(other.Readers);
 }

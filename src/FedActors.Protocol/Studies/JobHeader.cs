@@ -10,7 +10,7 @@ namespace FedActors.Protocol.Studies;
 public sealed record JobHeader(
     Digest Study, Digest Plan, JobTerms Terms, JobOutline Outline, bool NeedsAll, string Author, Signature Signature)
 {
-    /// <summary>Names the job. It covers everything but the signature.</summary>
+    /// <summary>The job's identifying hash. It covers everything but the signature.</summary>
     public Digest ComputeHash()
     {
         var writer = new CanonicalWriter("FA/job/v3").Digest(Study).Digest(Plan).Flag(NeedsAll).Text(Author);

@@ -60,7 +60,7 @@ public sealed record StudyPlan(
     /// <summary>Whether this is the name of <see cref="HospitalColumn"/>.</summary>
     public static bool IsHospital(string column) => column.Equals(HospitalColumn, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Whether a job that is not planned may show figures of single hospitals. No pattern allows that.
+    /// <summary>Whether a job that is not planned may show statistics of single hospitals. No pattern allows that.
     /// </summary>
     public bool ListsHospital() => Columns.Any(IsHospital);
 
@@ -75,23 +75,23 @@ public sealed record StudyPlan(
     public Fault? CheckName(CompiledJob job)
     {
         var first = job.FirstRun;
-        var namesakes = Jobs.Where(planned => Fold(planned) == Fold(job)).ToList();
+        var namesakes = Jobs.Where(planned => GetBaseName(planned) == GetBaseName(job)).ToList();
         if (namesakes.Count == 0 || namesakes.Exists(planned => planned.FirstRun.Hash == first.Hash))
             return null;
         return new Fault(JobFaults.JobBeyondStudy,
             UntrustedText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job with other settings."),
             "job.name", "Give the job another name. To change the planned job, run 'fedactors study amend'.");
 
-        static string Fold(CompiledJob named) => JobRun.Parse(named.Terms.Name.ToLowerInvariant()).Job;
+        static string GetBaseName(CompiledJob named) => JobRun.Parse(named.Terms.Name.ToLowerInvariant()).Job;
     }
 
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
     public bool Covers(string column)
     {
         ParsingBudget.Check();
-        return Columns.Any(own => own.EndsWith('*')
-            ? column.AsSpan().StartsWith(own.AsSpan(..^1), StringComparison.OrdinalIgnoreCase)
-            : column.Equals(own, StringComparison.OrdinalIgnoreCase));
+        return Columns.Any(pattern => pattern.EndsWith('*')
+            ? column.AsSpan().StartsWith(pattern.AsSpan(..^1), StringComparison.OrdinalIgnoreCase)
+            : column.Equals(pattern, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>

@@ -12,15 +12,24 @@ public static class SpellingSuggestion
     /// Returns the candidate with the smallest edit distance, or null if none is similar enough. Ignores long names and
     /// all candidates after the first 1,000.
     /// </summary>
-    public static string? Of(string name, IEnumerable<string> candidates) => name.Length > MaxNameLength
-        ? null
-        : candidates.Take(MaxCandidates).Where(candidate => candidate.Length <= MaxNameLength)
+    public static string? Of(string name, IEnumerable<string> candidates)
+    {
+        if (name.Length > MaxNameLength)
+            return null;
+        return candidates.Take(MaxCandidates).Where(candidate => candidate.Length <= MaxNameLength)
             .Select(candidate => (candidate, distance: Distance(name.ToLowerInvariant(), candidate.ToLowerInvariant())))
-            .Where(pair => pair.distance <= Math.Max(2, Math.Max(name.Length, pair.candidate.Length) / 2)
-                || (name.Length >= 3 && pair.candidate.StartsWith(name, StringComparison.OrdinalIgnoreCase)))
+            .Where(pair => IsSimilar(name, pair.candidate, pair.distance))
             .OrderBy(pair => pair.distance).ThenBy(pair => pair.candidate, StringComparer.Ordinal)
             .Select(pair => pair.candidate)
             .FirstOrDefault();
+    }
+
+    private static bool IsSimilar(string name, string candidate, int distance)
+    {
+        var maxDistance = Math.Max(2, Math.Max(name.Length, candidate.Length) / 2);
+        var isPrefix = name.Length >= 3 && candidate.StartsWith(name, StringComparison.OrdinalIgnoreCase);
+        return distance <= maxDistance || isPrefix;
+    }
 
     /// <summary>Levenshtein's edit distance (1966), computed one row at a time.</summary>
     private static int Distance(string a, string b)

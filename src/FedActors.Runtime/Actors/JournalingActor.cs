@@ -72,10 +72,10 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
             return;
         }
         // Akka holds back all other messages until the last event is written.
-        var missing = events.Length;
+        var unwrittenEvents = events.Length;
         PersistAll(events, _ =>
         {
-            if (--missing == 0)
+            if (--unwrittenEvents == 0)
                 OnWritten(effects);
         });
     }
@@ -85,9 +85,9 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     {
         _storage.Begin(reason);
         // A journal whose server is away is not damaged.
-        if (_storage.Now is { } away && away.Number == PeerFaults.DatabaseUnreachable)
+        if (_storage.Now is { } storageFault && storageFault.Number == PeerFaults.DatabaseUnreachable)
             Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
-                away.Code, PersistenceId, reason.Message);
+                storageFault.Code, PersistenceId, reason.Message);
         else
             Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
                 FileFaults.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message),

@@ -11,7 +11,8 @@ public class MachineHost(IActorContext context)
 {
     private readonly ILoggingAdapter _log = context.GetLogger();
     private readonly Dictionary<Peer, IActorRef> _children = [];
-    // A child has one reference. Its own hash code would read its whole path, for each message.
+    // Compared by reference: each child has one IActorRef instance, and its GetHashCode would walk the actor path for
+    // each message.
     private readonly Dictionary<IActorRef, Peer> _names = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Writes a machine's line to the log.</summary>
@@ -58,7 +59,7 @@ public class MachineHost(IActorContext context)
     /// <summary>The actor behind a peer. Nobody for a child that has stopped.</summary>
     public virtual IActorRef Find(Peer peer) => peer switch
     {
-        UnknownPeer stranger => stranger.Actor,
+        UnknownPeer unknownPeer => unknownPeer.Actor,
         _ when peer == Peer.Self => context.Self,
         _ when peer == Peer.Parent => context.Parent,
         _ => _children.GetValueOrDefault(peer, ActorRefs.Nobody),

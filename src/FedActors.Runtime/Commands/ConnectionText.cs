@@ -15,14 +15,14 @@ internal static class ConnectionText
 
     public static string Write(OperatorRequest request, HospitalChanged changed)
     {
-        var news = (request, changed.New) switch
+        var outcome = (request, changed.New) switch
         {
             (SuspendHospital, true) => "suspended. No round will invite it",
             (SuspendHospital, false) => "already suspended. Nothing was changed",
             (_, true) => "resumed. The next round can invite it",
             (_, false) => "not suspended. Nothing was changed",
         };
-        return $"'{changed.Hospital}' is {news}.";
+        return $"'{changed.Hospital}' is {outcome}.";
     }
 
     public static IEnumerable<string> ListLines(HospitalStatus hospital, DateTimeOffset now)

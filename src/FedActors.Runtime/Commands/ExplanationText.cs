@@ -71,13 +71,15 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         for (var start = 0; start < failures.Length;)
         {
             var first = failures[start];
-            var alike = failures.Skip(start).TakeWhile(other => AreAlike(first, other)).ToList();
-            var last = alike[^1];
-            var which = alike.Count == 1 ? $"Attempt {last.Attempt}" : $"Attempts {first.Attempt} to {last.Attempt}";
-            yield return $"{which} failed, {last.Code} (docs/errors.md): {last.Reason}";
+            var similarFailures = failures.Skip(start).TakeWhile(other => AreAlike(first, other)).ToList();
+            var last = similarFailures[^1];
+            var attemptRange = similarFailures.Count == 1
+                ? $"Attempt {last.Attempt}"
+                : $"Attempts {first.Attempt} to {last.Attempt}";
+            yield return $"{attemptRange} failed, {last.Code} (docs/errors.md): {last.Reason}";
             foreach (var drop in last.Dropped)
                 yield return Describe(drop);
-            start += alike.Count;
+            start += similarFailures.Count;
         }
     }
 

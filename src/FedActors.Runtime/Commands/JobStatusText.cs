@@ -13,7 +13,7 @@ internal static class JobStatusText
 
     public static string Write(OperatorRequest request, JobChanged changed)
     {
-        var news = (request, changed.New) switch
+        var outcome = (request, changed.New) switch
         {
             (AbortJob, true) => "will end. If a round is open, the hub closes this round first",
             (AbortJob, false) => "has already ended or is about to end. Nothing was changed",
@@ -22,7 +22,7 @@ internal static class JobStatusText
             (_, true) => "is resumed",
             (_, false) => "is not paused. Nothing was changed",
         };
-        return $"Job '{changed.Job}' {news}.";
+        return $"Job '{changed.Job}' {outcome}.";
     }
 
     public static string Write(JobListing listing, DateTimeOffset now)
@@ -40,8 +40,8 @@ internal static class JobStatusText
         yield return job.Reason;
         yield return job.Result?.Describe();
         yield return $"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}";
-        var needed = job.MinimumHospitals is { } minimum ? $"at least {minimum}" : "all of its";
-        yield return $"Analysis: {job.Method}, with {needed} hospitals in each round";
+        var requiredHospitals = job.MinimumHospitals is { } minimum ? $"at least {minimum}" : "all of its";
+        yield return $"Analysis: {job.Method}, with {requiredHospitals} hospitals in each round";
         yield return $"Privacy: {job.Privacy}";
         yield return $"Plan hash {job.PlanHash}";
         yield return job.CommittedRounds is null
@@ -58,18 +58,18 @@ internal static class JobStatusText
         yield return job.Warning;
     }
 
-    public static string? WarnOfStart(string? unfinished) => unfinished is null
+    public static string? WarnOfStart(string? unfinishedJob) => unfinishedJob is null
         ? null
-        : $"{JobFaults.JobNotDone.Code()}: This job starts from the model of job {unfinished}, which is not done.";
+        : $"{JobFaults.JobNotDone.Code()}: This job starts from the model of job {unfinishedJob}, which is not done.";
 
     private static string DescribeProgress(JobStatus job, DateTimeOffset now)
     {
         if (job is not { Committed: { } committed, Since: { } since, Rounds: > 0 })
             return "";
-        var each = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} a round" : "";
-        var ofAll = job.Exact || job.Stage == "done" ? "" : $" of {job.Rounds}";
+        var perRound = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} a round" : "";
+        var ofTotal = job.Exact || job.Stage == "done" ? "" : $" of {job.Rounds}";
         if (job.Stage == "running" && committed < job.Rounds)
-            return $"round {committed + 1}{ofAll} for {TimeText.WriteDuration((now - since).TotalSeconds)}{each}";
-        return $"{committed}{ofAll} rounds{each}";
+            return $"round {committed + 1}{ofTotal} for {TimeText.WriteDuration((now - since).TotalSeconds)}{perRound}";
+        return $"{committed}{ofTotal} rounds{perRound}";
     }
 }

@@ -37,7 +37,7 @@ public static class RoundText
     public static string WritePage(CommittedRound round)
     {
         var dropped = string.Join(", ", round.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})"));
-        var loss = round.Loss is null ? $"unknown{Lead(", because ", DescribeFailures(round))}" : WriteLoss(round);
+        var loss = round.Loss is null ? "unknown" + Lead(", because ", DescribeFailures(round)) : WriteLoss(round);
         string[] lines =
         [
             $"Round {round.Round} of {round.Job}, attempt {round.Attempt}, {(round.Guarded ? "guarded" : "direct")}",
@@ -111,7 +111,7 @@ public static class RoundText
     private static string WriteDuration(CommittedRound round) =>
         string.Create(CultureInfo.InvariantCulture, $"{round.DurationMs / 1000:F1} s");
 
-    private static string Lead(string lead, string text) => text.Length == 0 ? "" : lead + text;
+    private static string Lead(string prefix, string text) => text.Length == 0 ? "" : prefix + text;
 
     private static string Join(string[] parts) => string.Join(", ", parts.Where(part => part.Length > 0));
 }

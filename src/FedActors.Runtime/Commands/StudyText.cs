@@ -13,15 +13,15 @@ internal static class StudyText
     /// <summary>The first line of <c>study propose</c>, <c>amend</c> and <c>retract</c>.</summary>
     public static string WriteProposal(OperatorRequest.ProposeStudy request, StudyDetails study)
     {
-        var sent = JsonSerializer.Deserialize<SignedStudy>(request.Signed, StudyJson.Options)!.Plan;
-        var news = sent switch
+        var plan = JsonSerializer.Deserialize<SignedStudy>(request.Signed, StudyJson.Options)!.Plan;
+        var outcome = plan switch
         {
             _ when study.New != true => "was already proposed. Nothing was changed",
             { IsRetracted: true } => "is retracted. Each hospital deletes its snapshot",
             { Version: > 1 } => "is amended",
             _ => "is proposed",
         };
-        return $"Study '{sent.Name}' {news}.\n";
+        return $"Study '{plan.Name}' {outcome}.\n";
     }
 
     /// <summary>The text of <c>datasets show</c>.</summary>
@@ -62,7 +62,8 @@ internal static class StudyText
             + $"{study.Author}";
         yield return $"Purpose:      {UntrustedText.Safe(plan.Purpose)}";
         yield return $"People:       {string.Join(", ", plan.People)}";
-        yield return $"Dataset:      {UntrustedText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}";
+        var dataset = $"{plan.Dataset}, with {string.Join(", ", plan.Columns)}";
+        yield return $"Dataset:      {UntrustedText.Safe(dataset)}";
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";
         yield return $"Planned:      {plan.Jobs.Length} {(plan.Jobs.Length == 1 ? "job" : "jobs")}";
@@ -77,8 +78,9 @@ internal static class StudyText
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {UntrustedText.Safe(version.Reason)} ({version.Author}, "
                 + $"{version.ProposedAt:yyyy-MM-dd})";
-        var answers = study.Hospitals.Select(string[] (own) =>
-            [own.Hospital, own.Answer, $"{own.Use?.Snapshot.Name}", $"{own.Use?.JobsLeft}", Explain(own)]);
+        var answers = study.Hospitals.Select(string[] (approval) =>
+            [approval.Hospital, approval.Answer, $"{approval.Use?.Snapshot.Name}", $"{approval.Use?.JobsLeft}",
+                Explain(approval)]);
         yield return $"\n{TerminalTable.Of(["HOSPITAL", "ANSWER", "DATA", "LEFT TO EXPLORE", ""], answers)}";
         var stages = study.Jobs.Select(string[] (job) =>
             [job.Name, job.Stage, job.SubmittedBy, study.FindResultState(job.Name).Describe()]);

@@ -18,12 +18,14 @@ namespace FedActors.Runtime.Hocon;
 /// </summary>
 public sealed class HoconReader : ISectionReader
 {
-    /// <summary>The name of the file for settings from Python or R. R cannot tell a value from a list with one value.
-    /// So only here, a value serves as such a list.</summary>
+    /// <summary>
+    /// The pseudo file name of settings that come from Python or R. R cannot tell a scalar from a list of one value, so
+    /// only these settings may give a scalar in place of a list.
+    /// </summary>
     public const string Notebook = "notebook";
 
-    // A limit, because a file with endless faults would take very long: a fault may quote long lists, and searches for
-    // the nearest name.
+    // Reading stops at this many faults. Each fault is costly: it may quote a long list, and searches for the nearest
+    // known name.
     private const int MaxFaults = 100;
 
     private readonly string _file;
@@ -70,10 +72,10 @@ public sealed class HoconReader : ISectionReader
     {
         foreach (var key in Of(config.Root.AtKey("root"), "root", file, []).Keys.Except([section, .. others]))
         {
-            var meant = ReferenceConfig.PathTo(key, section) ?? SpellingSuggestion.Of(key, [section]);
+            var suggestion = ReferenceConfig.PathTo(key, section) ?? SpellingSuggestion.Of(key, [section]);
+            var hint = suggestion is null ? "" : $"Did you mean '{suggestion}'? ";
             faults.Add(new Fault(InputFaults.UnknownKey, $"'{key}' is not a known key.", $"{file}: {key}",
-                $"{(meant is null ? "" : $"Did you mean '{meant}'? ")}A {section} file has only one section: "
-                    + $"{section} {{ ... }}."));
+                $"{hint}A {section} file has only one section: {section} {{ ... }}."));
         }
     }
 
@@ -247,9 +249,12 @@ public sealed class HoconReader : ISectionReader
     {
         if (Texts(key).Count == 0)
             return [];
-        return IsList(_values[key]) ? [.. _values[key].GetArray().Select(Hold)] : [Hold(_values[key])];
+        return IsList(_values[key])
+            ? [.. _values[key].GetArray().Select(CreateItemReader)]
+            : [CreateItemReader(_values[key])];
 
-        HoconReader Hold(HoconValue item) => new(null, _file, _path, _faults) { _values = { [key] = item } };
+        HoconReader CreateItemReader(HoconValue item) =>
+            new(null, _file, _path, _faults) { _values = { [key] = item } };
     }
 
     /// <summary>A section within this one. A missing section reads as empty.</summary>

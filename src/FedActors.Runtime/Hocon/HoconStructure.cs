@@ -25,7 +25,8 @@ public static partial class HoconStructure
     /// <param name="Line">Counted from 1.</param>
     public readonly record struct TextFault(FaultNumber Number, int Line, string What, string Fix);
 
-    // Skips texts and comments.
+    // Matches the "}," in "a { x = 1 }, b = 2" as the group "end". The group "other" consumes quoted strings and
+    // comments, so that a "}," inside them is left alone.
     [GeneratedRegex("""(?<other>\"{3}[\s\S]*?\"{3}|"(\\.|[^"\\\n])*"|(\#|//).*)|(?<end>\}[ \t]*),""")]
     private static partial Regex CommaAfterSection();
 
@@ -68,7 +69,7 @@ public static partial class HoconStructure
     }
 
     // The position within one "key = value" or "key { ... }".
-    private enum Place { Start, Key, Sign, Value, Closed }
+    private enum ParseState { Start, Key, Sign, Value, Closed }
 
     private static TextFault Unclosed(int line, string what) =>
         new(RuntimeFaults.JobFileUnreadable, line, what, "Add the missing bracket or quote, or remove the extra one.");
@@ -108,19 +109,19 @@ public static partial class HoconStructure
     }
 
     // Reads a text once. Each method takes the character at _index, and returns its fault or null.
-    private sealed class Scanner(string text, int mostLevels)
+    private sealed class Scanner(string text, int maxLevels)
     {
-        private readonly Stack<(char Mark, int Line, int Dots)> _open = new();
+        private readonly Stack<(char Mark, int Line, int Dots)> _openBrackets = new();
         private int _index;
         private int _line = 1;
         private int _keys;
         private int _levels;
         private int _dots;
-        private Place _at = Place.Start;
+        private ParseState _state = ParseState.Start;
 
-        private bool IsInList => _open.TryPeek(out var around) && around.Mark == '[';
+        private bool IsInList => _openBrackets.TryPeek(out var enclosing) && enclosing.Mark == '[';
 
-        private bool IsInValue => _at is Place.Sign or Place.Value;
+        private bool IsInValue => _state is ParseState.Sign or ParseState.Value;
 
         private ReadOnlySpan<char> Rest => text.AsSpan(_index);
 
@@ -131,9 +132,9 @@ public static partial class HoconStructure
                 if ((Take(text[_index]) ?? CheckSize()) is { } fault)
                     return fault;
             }
-            if (_open.TryPop(out var left))
-                return Unclosed(left.Line, $"A '{left.Mark}' is not closed.");
-            return _at == Place.Key ? WithoutValue(_line) : null;
+            if (_openBrackets.TryPop(out var unclosed))
+                return Unclosed(unclosed.Line, $"A '{unclosed.Mark}' is not closed.");
+            return _state == ParseState.Key ? WithoutValue(_line) : null;
         }
 
         private TextFault? Take(char c) => c switch
@@ -144,7 +145,8 @@ public static partial class HoconStructure
             '$' when Rest.StartsWith("${") => new TextFault(RuntimeFaults.ConfigRefers, _line,
                 "The text refers to another value with '${'.",
                 "Write the value itself. To write the characters '${' themselves, put the value in quotes."),
-            'i' when !IsInList && _at == Place.Start && IsInclude(Rest) => new TextFault(RuntimeFaults.ConfigRefers,
+            'i' when !IsInList && _state == ParseState.Start && IsInclude(Rest) =>
+                new TextFault(RuntimeFaults.ConfigRefers,
                 _line, "The text includes another file.", "Copy the content of the other file here."),
             '{' or '[' => Open(c),
             '}' or ']' => Close(c),
@@ -167,8 +169,8 @@ public static partial class HoconStructure
             _line++;
             if (IsInList)
                 _keys++;
-            if (_at is Place.Value or Place.Closed)
-                _at = Place.Start;
+            if (_state is ParseState.Value or ParseState.Closed)
+                _state = ParseState.Start;
             return null;
         }
 
@@ -180,31 +182,32 @@ public static partial class HoconStructure
 
         private TextFault? Open(char mark)
         {
-            if (mark == '[' && !IsInList && _at != Place.Sign)
+            if (mark == '[' && !IsInList && _state != ParseState.Sign)
                 return NotHocon(_line, "a list does not follow 'key ='", "Write 'key = [ ... ]'.");
-            if (mark == '{' && !IsInList && (_at == Place.Value || (_at == Place.Start && _open.Count > 0)))
+            if (mark == '{' && !IsInList
+                && (_state == ParseState.Value || (_state == ParseState.Start && _openBrackets.Count > 0)))
                 return NotHocon(_line, "a section has no key", "Write 'key { ... }'.");
             // A section may follow its key without '='.
             if (mark == '{')
                 _keys++;
             _levels += 1 + _dots;
-            _open.Push((mark, _line, _dots));
+            _openBrackets.Push((mark, _line, _dots));
             _dots = 0;
-            _at = Place.Start;
+            _state = ParseState.Start;
             return null;
         }
 
         private TextFault? Close(char mark)
         {
-            if (!_open.TryPop(out var opened))
+            if (!_openBrackets.TryPop(out var opened))
                 return Unclosed(_line, $"A '{mark}' closes nothing.");
             if ((opened.Mark == '{') != (mark == '}'))
                 return Unclosed(_line, $"A '{mark}' cannot close the '{opened.Mark}' of line {opened.Line}.");
-            if (mark == '}' && _at == Place.Key)
+            if (mark == '}' && _state == ParseState.Key)
                 return WithoutValue(_line);
             _levels -= 1 + opened.Dots;
             _dots = opened.Dots;
-            _at = mark == '}' ? Place.Closed : Place.Value;
+            _state = mark == '}' ? ParseState.Closed : ParseState.Value;
             return null;
         }
 
@@ -212,20 +215,20 @@ public static partial class HoconStructure
         {
             if (IsInList)
                 _keys++;
-            else if (_at == Place.Key)
+            else if (_state == ParseState.Key)
                 return WithoutValue(_line);
             else
-                _at = Place.Start;
+                _state = ParseState.Start;
             return null;
         }
 
         private TextFault? TakeSign(char sign)
         {
-            if (_at != Place.Key)
+            if (_state != ParseState.Key)
                 return NotHocon(_line, $"a '{sign}' does not follow a key",
                     $"If the '{sign}' belongs to a value, put the value in quotes.");
             _keys++;
-            _at = Place.Sign;
+            _state = ParseState.Sign;
             return null;
         }
 
@@ -235,9 +238,9 @@ public static partial class HoconStructure
                 return null;
             if (letter == '.' && !IsInValue && IsBesideNoName(text, _index))
                 return NotHocon(_line, "a dot in a key has no name before or after it", "Write 'section.key'.");
-            if (_at is Place.Start or Place.Closed)
+            if (_state is ParseState.Start or ParseState.Closed)
                 _dots = 0;
-            _at = IsInValue ? Place.Value : Place.Key;
+            _state = IsInValue ? ParseState.Value : ParseState.Key;
             // A dot in a value opens no section. It is counted anyway, because Akka's parser is not strict.
             if (letter == '.')
                 _dots++;
@@ -247,7 +250,7 @@ public static partial class HoconStructure
         private TextFault? SkipQuoted()
         {
             var mark = Rest.StartsWith("\"\"\"") ? "\"\"\"" : "\"";
-            if (mark.Length == 3 && _at == Place.Key && !IsInList)
+            if (mark.Length == 3 && _state == ParseState.Key && !IsInList)
                 return NotHocon(_line, "a key has three quotes", "Write the key with one quote, or none.");
             var end = mark.Length == 3 ? EndOf(text, _index + 3, mark) : EndOfQuoted(text, _index + 1);
             if (end >= text.Length || (mark.Length == 1 && text[end] == '\n'))
@@ -259,9 +262,9 @@ public static partial class HoconStructure
 
         private TextFault? CheckSize()
         {
-            if (_levels + _dots > mostLevels)
+            if (_levels + _dots > maxLevels)
                 return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
-                    $"More than {mostLevels} sections or lists are nested.", "Use fewer nested sections.");
+                    $"More than {maxLevels} sections or lists are nested.", "Use fewer nested sections.");
             if (_keys > MaxKeys)
                 return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
                     $"The text has more than {MaxKeys:#,0} keys and list entries.", Split);

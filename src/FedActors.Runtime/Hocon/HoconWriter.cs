@@ -63,10 +63,11 @@ public static partial class HoconWriter
 
     private static string Quote(string text) => JsonSerializer.Serialize(text, Quoting);
 
-    // HOCON gives the words null and include a meaning of their own.
+    // Matches a word that needs no quotes, such as "dp-auto". HOCON reserves "null" and "include".
     [GeneratedRegex(@"\A(?!null|include)[A-Za-z][A-Za-z0-9_-]*\z")]
     private static partial Regex Word();
 
+    // Matches a decimal number, such as "-0.25".
     [GeneratedRegex(@"\A-?[0-9]+(\.[0-9]+)?\z")]
     private static partial Regex Number();
 }

@@ -56,10 +56,10 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     }
 
     // The line gets no values, because they could contain the text that was cut off.
-    private void WriteShortened(LogRecord whole, LogEvent log)
+    private void WriteShortened(LogRecord fullLine, LogEvent log)
     {
-        var firstLine = whole.Message.Split('\n')[0].TrimEnd();
-        var line = (whole with { Message = firstLine }).WithCause(log.Cause);
+        var firstLine = fullLine.Message.Split('\n')[0].TrimEnd();
+        var line = (fullLine with { Message = firstLine }).WithCause(log.Cause);
         var times = Count($"{line.Level} {line.Message}");
         if (times == 1)
             Write(line, log);
@@ -103,7 +103,8 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
         return _times[kind] = _times.GetValueOrDefault(kind) + 1;
     }
 
-    // Ports and connection ids. A refused site connects again and again, each time from another port.
+    // Matches a port or a connection id, such as the ":51234" in "10.0.0.5:51234", or "Id=3fa9". These are ignored in
+    // counting, because a refused site reconnects from another port each time.
     [GeneratedRegex(@"(?<=[\d\]]):\d+|Id=[0-9a-f]+")]
     private static partial Regex OfConnection();
 }

@@ -36,7 +36,7 @@ public sealed class CertificateAuthority
 
     private const string StateName = "office.json";
 
-    // Members pin the root's key, so nobody could replace it. Its end must not become a second expiry.
+    // Members pin the root's key, so it cannot be replaced. Its certificate therefore lasts 100 years.
     private static readonly TimeSpan RootLifetime = TimeSpan.FromDays(36_500);
 
     private readonly string _folder;
@@ -92,13 +92,14 @@ public sealed class CertificateAuthority
     }
 
     /// <summary>Adds, changes or removes the passphrase of the root's key.</summary>
-    /// <param name="choose">Returns the new passphrase, or null for none. It is called once the key is open.</param>
+    /// <param name="chooseNewPassphrase">Returns the new passphrase, or null for none. It is called once the key is
+    /// open.</param>
     /// <exception cref="FaultException">FA-7205: the present passphrase is wrong.</exception>
-    public static void SetPassphrase(string folder, KeyFiles keys, Func<string?> choose)
+    public static void SetPassphrase(string folder, KeyFiles keys, Func<string?> chooseNewPassphrase)
     {
         var path = Path.Combine(folder, RootKeyName);
         using var key = keys.Read(path);
-        KeyFiles.Write(path, key, choose());
+        KeyFiles.Write(path, key, chooseNewPassphrase());
     }
 
     /// <summary>
@@ -120,9 +121,9 @@ public sealed class CertificateAuthority
         var path = Path.Combine(folder, $"{name}.invite");
         Directory.CreateDirectory(folder);
         PrivateFile.WriteAllBytes(path, MembershipJson.Write(invitation), isFlushed: false);
-        var open = new OpenInvitation(
+        var invitationRecord = new OpenInvitation(
             name, role, certificate.SerialNumber, Certificates.WriteKey(publicKey), certificate.NotAfter);
-        Save(State.Invite(open with { Identity = identity }));
+        Save(State.Invite(invitationRecord with { Identity = identity }));
         return path;
     }
 
@@ -134,22 +135,23 @@ public sealed class CertificateAuthority
     {
         var now = _clock.GetUtcNow();
         var fingerprint = Fingerprint;
-        var open = requests.Distinct().Where(request => !State.HasGranted(request)).ToList();
-        var genuine = open.Where(request => State.CheckRequest(request, fingerprint, now) is null).ToList();
+        var pendingRequests = requests.Distinct().Where(request => !State.HasGranted(request)).ToList();
+        var validRequests = pendingRequests.Where(request => State.CheckRequest(request, fingerprint, now) is null)
+            .ToList();
         var state = State;
-        var verdicts = new List<RequestOutcome>();
-        foreach (var request in open)
+        var outcomes = new List<RequestOutcome>();
+        foreach (var request in pendingRequests)
         {
             if (state.HasGranted(request))
                 continue;
-            var refusal = state.CheckRequest(request, fingerprint, now) ?? FindRival(request, genuine);
+            var refusal = state.CheckRequest(request, fingerprint, now) ?? FindRival(request, validRequests);
             if (refusal is null)
                 state = state.Admit(request, now);
             var member = refusal is null ? state.List.Find(request.Name) : null;
-            verdicts.Add(new RequestOutcome(request, request.ComputeCode(fingerprint), member, refusal));
+            outcomes.Add(new RequestOutcome(request, request.ComputeCode(fingerprint), member, refusal));
         }
         Save(state);
-        return [.. verdicts];
+        return [.. outcomes];
     }
 
     /// <summary>Removes a member, or cancels an invitation. The members learn of it through <see cref="Issue"/>.
@@ -193,9 +195,9 @@ public sealed class CertificateAuthority
         return MembersFile.Sign(list, _root, key);
     }
 
-    private static Fault? FindRival(JoinRequest request, List<JoinRequest> genuine)
+    private static Fault? FindRival(JoinRequest request, List<JoinRequest> validRequests)
     {
-        if (!genuine.Any(other => other.Serial == request.Serial && other.Key != request.Key))
+        if (!validRequests.Any(other => other.Serial == request.Serial && other.Key != request.Key))
             return null;
         return new Fault(RuntimeFaults.InvitationUsedTwice,
             $"Several keys ask to join with the invitation of '{request.Name}'. It may be stolen.", request.Name,

@@ -104,14 +104,14 @@ public sealed class MemberIdentity : IDisposable
     public List<Fault> FindFaults(Role role, string file, string data, DateTimeOffset now)
     {
         var faults = new List<Fault>();
-        if (CheckCertificate(now) is { } invalid)
-            faults.Add(invalid);
+        if (CheckCertificate(now) is { } certificateFault)
+            faults.Add(certificateFault);
         if (Role != role)
             faults.Add(new Fault(RuntimeFaults.IdentityOfAnotherRole,
                 $"'{Name}' has joined with the role {EnumNames.Of(Role)}.", $"{file}: node.role",
                 "Set node.role to this role, or set node.identity to this node's own folder."));
-        var mark = Path.Combine(data, NewestName);
-        if (ReadNewest(mark)?.CheckSuccessor(Members, Folder.MembersPath, mark) is { } refusal)
+        var copyPath = Path.Combine(data, NewestName);
+        if (ReadNewest(copyPath)?.CheckSuccessor(Members, Folder.MembersPath, copyPath) is { } refusal)
             faults.Add(refusal with { Fix = $"{refusal.Fix} Give it to this node with 'fedactors members import'." });
         return faults;
     }
@@ -151,8 +151,8 @@ public sealed class MemberIdentity : IDisposable
                 throw new FaultException(refusal);
             if (file.Id == Members.Id)
                 return false;
-            if (file.Find(Name, SiteKey.Public) is { } own)
-                _certificate = Certificates.Parse(own.Certificate);
+            if (file.Find(Name, SiteKey.Public) is { } member)
+                _certificate = Certificates.Parse(member.Certificate);
             _members = file;
         }
         // A full disk must not delay a revocation, so the file counts before it is stored.
@@ -213,11 +213,11 @@ public sealed class MemberIdentity : IDisposable
         }
     }
 
-    private MembersFile? ReadNewest(string mark)
+    private MembersFile? ReadNewest(string copyPath)
     {
         try
         {
-            return Folder.Verify(MembersFile.ReadBytes(mark), mark);
+            return Folder.Verify(MembersFile.ReadBytes(copyPath), copyPath);
         }
         catch (FaultException)
         {

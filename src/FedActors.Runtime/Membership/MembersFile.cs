@@ -175,7 +175,7 @@ public sealed class MembersFile
     private static Digest Statement(JsonElement list, X509Certificate2 root)
     {
         var writer = new CanonicalWriter("FA/members-file/v2").Bytes(root.RawData);
-        // Only the tokens count, so a program for e-mail may change the ends of lines.
+        // Hash the JSON tokens and not the raw bytes, so that a mail program may change the line endings.
         var tokens = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(list));
         while (tokens.Read())
             writer.Int32((int)tokens.TokenType).Bytes(tokens.ValueSpan);

@@ -86,21 +86,21 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     /// <summary>Grants a request that has passed <see cref="CheckRequest"/>. A former key is revoked.</summary>
     public OfficeState Admit(JoinRequest request, DateTimeOffset now)
     {
-        var used = FindInvitation(request)!;
-        var former = List.Find(request.Name);
-        var member = new Member(request.Name, used.Role, request.Key, used.Serial, now, Certificate: "")
+        var invitation = FindInvitation(request)!;
+        var formerMember = List.Find(request.Name);
+        var member = new Member(request.Name, invitation.Role, request.Key, invitation.Serial, now, Certificate: "")
         {
             Reader = request.Reader,
-            Identity = used.Identity ?? former?.Identity,
+            Identity = invitation.Identity ?? formerMember?.Identity,
         };
-        var list = former is null || former.Key == member.Key ? List : RevokeKey(former, now);
+        var list = formerMember is null || formerMember.Key == member.Key ? List : RevokeKey(formerMember, now);
         var members = list.Members.RemoveAll(one => one.Name == member.Name).Add(member);
         list = list with
         {
             Members = [.. members.OrderBy(one => one.Name, StringComparer.Ordinal)],
-            UsedInvitations = list.UsedInvitations.Add(used.Serial),
+            UsedInvitations = list.UsedInvitations.Add(invitation.Serial),
         };
-        return new OfficeState(list, Invitations.Remove(used));
+        return new OfficeState(list, Invitations.Remove(invitation));
     }
 
     /// <summary>Why the office cannot revoke this name; null if it can.</summary>
@@ -123,21 +123,21 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     }
 
     /// <summary>Whether the office has signed this file, or has caught up with it.</summary>
-    public bool Knows(MembersList signed) => List.Predecessors.Contains(signed.ComputeId());
+    public bool Knows(MembersList signedList) => List.Predecessors.Contains(signedList.ComputeId());
 
     /// <summary>Takes over what a genuine file says, and this copy of the office has missed.</summary>
-    public OfficeState CatchUp(MembersList signed, DateTimeOffset now)
+    public OfficeState CatchUp(MembersList signedList, DateTimeOffset now)
     {
-        if (Knows(signed))
+        if (Knows(signedList))
             return this;
-        var open = Invitations.Where(invitation => !signed.HasClosed(invitation.Serial));
+        var open = Invitations.Where(invitation => !signedList.HasClosed(invitation.Serial));
         var doubtful = open.Select(invitation => invitation with { IsDoubtful = true });
-        return new OfficeState(MembersHistory.Merge(List, signed, now), [.. doubtful]);
+        return new OfficeState(MembersHistory.Merge(List, signedList, now), [.. doubtful]);
     }
 
     /// <summary>Records that the office has signed this file. Each later file names it.</summary>
-    public OfficeState Record(MembersList signed) =>
-        this with { List = signed with { Predecessors = signed.Predecessors.Add(signed.ComputeId()) } };
+    public OfficeState Record(MembersList signedList) =>
+        this with { List = signedList with { Predecessors = signedList.Predecessors.Add(signedList.ComputeId()) } };
 
     private MembersList RevokeKey(Member member, DateTimeOffset now) => List with
     {

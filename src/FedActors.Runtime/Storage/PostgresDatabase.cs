@@ -167,9 +167,9 @@ public sealed class PostgresDatabase : StateDatabase
             """);
         var term = (long)command.ExecuteScalar()!;
         transaction.Commit();
-        var own = new NpgsqlConnectionStringBuilder(ConnectionString);
-        own.Options += $" -c {TermSetting}={term}";
-        return (new PostgresDatabase(own.ToString()), term);
+        var builder = new NpgsqlConnectionStringBuilder(ConnectionString);
+        builder.Options += $" -c {TermSetting}={term}";
+        return (new PostgresDatabase(builder.ToString()), term);
     }
 
     public override long ReadTerm()

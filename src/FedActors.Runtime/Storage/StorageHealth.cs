@@ -48,7 +48,7 @@ public sealed class StorageHealth : IExtension
         return faults.Find(fault => fault.Number != FileFaults.JournalFailed) ?? faults[0];
     }
 
-    // The innermost come first. There are several if a write has failed, and then its rollback too.
+    // Lists the innermost exceptions first. There are several if both a write and its rollback have failed.
     private static IEnumerable<Exception> ListCauses(Exception failure) => failure switch
     {
         AggregateException several => several.InnerExceptions.SelectMany(ListCauses).Append(failure),

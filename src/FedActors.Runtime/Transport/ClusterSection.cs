@@ -25,6 +25,13 @@ public static class ClusterSection
         reader.Done();
         if (nodes.IsEmpty && self is null)
             return null;
+        CheckNodeCount(reader, nodes);
+        CheckSelf(reader, self, options);
+        return options;
+    }
+
+    private static void CheckNodeCount(HoconReader reader, ImmutableArray<HostPort> nodes)
+    {
         if (nodes.Length is 0 or 2)
             reader.Report(RuntimeFaults.HubOfTwoNodes,
                 nodes.IsEmpty
@@ -32,17 +39,22 @@ public static class ClusterSection
                     : "A hub of 2 nodes is less reliable than a single node: if one node fails, the other has "
                         + "no majority and stops.",
                 "nodes", "List one node, or at least three.");
-        var leads = options.Roles.Contains(ClusterRole.Coordinating);
-        if (leads && (self is null || !nodes.Contains(self)))
+    }
+
+    // A node's address must be in the list of nodes if, and only if, the node may lead the hub.
+    private static void CheckSelf(HoconReader reader, HostPort? self, HubClusterOptions options)
+    {
+        var nodes = options.Nodes;
+        var mayLead = options.Roles.Contains(ClusterRole.Coordinating);
+        if (mayLead && (self is null || !nodes.Contains(self)))
             reader.Report(RuntimeFaults.NodeNotOfHub, $"'{self}' is not in the list of nodes.",
                 "self", "Write this node's own address, exactly as in nodes.");
-        else if (!leads && (self is null || nodes.Contains(self)))
+        else if (!mayLead && (self is null || nodes.Contains(self)))
             reader.Report(RuntimeFaults.NodeOfItsOwn,
                 self is null
                     ? "This node has no address in the cluster."
                     : $"'{self}' is the address of a node that may lead the hub, but this node may not.",
                 "self", "Write the host:port where the other nodes can reach this node.");
-        return options;
     }
 
     /// <summary>Reads the key <c>listen</c>; empty if it is not set.</summary>
@@ -57,14 +69,14 @@ public static class ClusterSection
 
     private static ImmutableArray<string> ReadRoles(HoconReader reader)
     {
-        string[] known = [ClusterRole.Coordinating, ClusterRole.Aggregating];
+        string[] knownRoles = [ClusterRole.Coordinating, ClusterRole.Aggregating];
         var roles = reader.Texts("roles").Distinct().ToImmutableArray();
-        foreach (var unknown in roles.Except(known))
+        foreach (var unknown in roles.Except(knownRoles))
             reader.Report(InputFaults.UnknownName, $"'{unknown}' is not a role of a hub node.",
-                "roles", $"Accepted roles: {string.Join(", ", known)}.");
+                "roles", $"Accepted roles: {string.Join(", ", knownRoles)}.");
         if (roles.IsEmpty && !reader.IsFaulty("roles"))
             reader.Report(InputFaults.MissingKey, "The list of roles is empty.",
-                "roles", $"Write one or both of {string.Join(", ", known)}.");
+                "roles", $"Write one or both of {string.Join(", ", knownRoles)}.");
         return roles;
     }
 }

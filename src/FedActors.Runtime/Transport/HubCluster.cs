@@ -72,13 +72,13 @@ public static class HubCluster
 
     /// <summary>Removes the nodes of revoked hospitals from the cluster. Akka does not say with which certificate a
     /// node joined. So a hospital's node stays only if a current member has used it.</summary>
-    /// <param name="ofMembers">The addresses from which current members have sent signed questions.</param>
-    public static void PutOutOthers(IEnumerable<Address> ofMembers, ActorSystem system)
+    /// <param name="memberAddresses">The addresses from which current members have sent signed questions.</param>
+    public static void PutOutOthers(IEnumerable<Address> memberAddresses, ActorSystem system)
     {
         if (Of(system) is not { } cluster)
             return;
         foreach (var address in cluster.State.Members.Where(node => node.HasRole(ClusterRole.Hospital))
-            .Select(node => node.Address).Except(ofMembers))
+            .Select(node => node.Address).Except(memberAddresses))
             cluster.Down(address);
     }
 
@@ -138,10 +138,10 @@ public static class HubCluster
             }
             """).WithFallback(Refusing).WithFallback(Lively).WithFallback(ClusterSingleton.DefaultConfig());
         akka.AddHocon(config, HoconAddMode.Prepend);
-        akka.AddSetup(Tls(new PeerAuthorization(identity, IsWelcome, clock)));
+        akka.AddSetup(Tls(new PeerAuthorization(identity, IsAllowedPeer, clock)));
 
         // A hospital does not know which hospitals the hub admits. So it accepts all hospitals of the federation.
-        bool IsWelcome(Membership.Member peer)
+        bool IsAllowedPeer(Membership.Member peer)
         {
             if (peer.Role != Role.Hospital)
                 return peer.Role == Role.Hub;

@@ -9,8 +9,7 @@ namespace FedActors.Runtime.Transport;
 /// <exception cref="Protocol.Faults.FaultException">FA-7136: the proxy's password cannot be read.</exception>
 public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
 {
-    private readonly NetworkCredential? _login = options.User.Length == 0 ? null
-        : new(options.User, options.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(options.PasswordFile));
+    private readonly NetworkCredential? _login = options.User.Length == 0 ? null : ReadLogin(options);
 
     private volatile bool _isBasicOnly, _hasTriedAnother;
 
@@ -23,11 +22,11 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
     {
         if (options.IsNone)
             return null;
-        if (options.Address is { } own)
-            return own;
-        // .NET does not know the usual form *.
-        var bypassed = Environment.GetEnvironmentVariable("no_proxy") ?? Environment.GetEnvironmentVariable("NO_PROXY");
-        if (bypassed == "*" || HttpClient.DefaultProxy.IsBypassed(destination))
+        if (options.Address is { } configuredAddress)
+            return configuredAddress;
+        // .NET ignores the common wildcard NO_PROXY=*.
+        var noProxy = Environment.GetEnvironmentVariable("no_proxy") ?? Environment.GetEnvironmentVariable("NO_PROXY");
+        if (noProxy == "*" || HttpClient.DefaultProxy.IsBypassed(destination))
             return null;
         return HttpClient.DefaultProxy.GetProxy(destination);
     }
@@ -50,5 +49,13 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
     /// even if this machine cannot do NTLM or Kerberos.</summary>
     /// <param name="isRepeated">Whether the refused request was already the second try.</param>
     /// <returns>Whether to try again at once, with Basic.</returns>
-    public bool FallsBack(bool isRepeated) => _isBasicOnly = !isRepeated && _hasTriedAnother;
+    public bool FallsBack(bool isRepeated)
+    {
+        var useBasic = !isRepeated && _hasTriedAnother;
+        _isBasicOnly = useBasic;
+        return useBasic;
+    }
+
+    private static NetworkCredential ReadLogin(ProxyOptions options) =>
+        new(options.User, options.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(options.PasswordFile));
 }

@@ -17,20 +17,22 @@ public static class HubTls
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Accepts only the hub of a member's newest members file.</summary>
-    public static PeerAuthorization AdmitHub(MemberIdentity own, TimeProvider clock) =>
-        new(own, member => member.Role == Role.Hub, clock);
+    public static PeerAuthorization AdmitHub(MemberIdentity identity, TimeProvider clock) =>
+        new(identity, member => member.Role == Role.Hub, clock);
 
     /// <summary>A client with its own connections, and without a time limit.</summary>
     public static HttpClient CreateClient(
-        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyOptions proxy)
+        Func<X509Certificate2> getCertificate, X509Certificate2 root, Func<X509Certificate2, bool> isHub,
+        ProxyOptions proxy)
     {
-        var handler = CreateHandler(own, root, isHub, proxy);
+        var handler = CreateHandler(getCertificate, root, isHub, proxy);
         return new HttpClient(proxy.Intercept?.Invoke(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     /// <summary>Holds connections that several clients can share.</summary>
     public static SocketsHttpHandler CreateHandler(
-        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyOptions proxy) =>
+        Func<X509Certificate2> getCertificate, X509Certificate2 root, Func<X509Certificate2, bool> isHub,
+        ProxyOptions proxy) =>
         new()
         {
             AllowAutoRedirect = false,
@@ -43,8 +45,9 @@ public static class HubTls
             {
                 AllowTlsResume = false,
                 CertificateChainPolicy = Certificates.PolicyOf(root),
-                LocalCertificateSelectionCallback = (_, _, _, _, _) => own(),
-                RemoteCertificateValidationCallback = (_, shown, _, _) => shown is X509Certificate2 hub && isHub(hub),
+                LocalCertificateSelectionCallback = (_, _, _, _, _) => getCertificate(),
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                    certificate is X509Certificate2 hub && isHub(hub),
             },
         };
 

@@ -46,15 +46,15 @@ public sealed class LeaderLocator(
     {
         if (listNodes() is [var only] && !AlwaysProbes)
             return new LeaderCall(only, new NodeStatus(Term: 0, Cluster: null), null, default, cancellationToken);
-        var watch = clock.CreateTimer(_ => ProbeOthers(), null, ProbeInterval, ProbeInterval);
+        var probeTimer = clock.CreateTimer(_ => ProbeOthers(), null, ProbeInterval, ProbeInterval);
         try
         {
             var target = await SearchAsync().WaitAsync(cancellationToken);
-            return new LeaderCall(target.Address, target.Status, watch, target.Replaced.Token, cancellationToken);
+            return new LeaderCall(target.Address, target.Status, probeTimer, target.Replaced.Token, cancellationToken);
         }
         catch
         {
-            watch.Dispose();
+            probeTimer.Dispose();
             throw;
         }
     }
@@ -73,20 +73,20 @@ public sealed class LeaderLocator(
 
     private async Task<Target> SearchAsync()
     {
-        Task<Target> found;
+        Task<Target> search;
         lock (_gate)
-            found = _search.Task;
-        if (found.IsCompleted)
-            return await found;
+            search = _search.Task;
+        if (search.IsCompleted)
+            return await search;
 
         var nodes = listNodes();
         var probes = nodes.Select(ProbeAsync).ToList();
-        await Task.WhenAny(found, Task.WhenAll(probes));
-        if (found.IsCompleted)
-            return await found;
+        await Task.WhenAny(search, Task.WhenAll(probes));
+        if (search.IsCompleted)
+            return await search;
 
-        var answering = Math.Max(0, probes.FindIndex(status => status.IsCompletedSuccessfully));
-        return new Target(nodes[answering], await probes[answering], new CancellationTokenSource());
+        var answeringIndex = Math.Max(0, probes.FindIndex(status => status.IsCompletedSuccessfully));
+        return new Target(nodes[answeringIndex], await probes[answeringIndex], new CancellationTokenSource());
     }
 
     private void ProbeOthers()
@@ -112,8 +112,8 @@ public sealed class LeaderLocator(
     private async Task<NodeStatus> ProbeAsync(HostPort node)
     {
         var status = await JoinProbe(node);
-        if (status.Term is not null && Accept(node, status) is { } former)
-            await former.Replaced.CancelAsync();
+        if (status.Term is not null && Accept(node, status) is { } formerLeader)
+            await formerLeader.Replaced.CancelAsync();
         return status;
     }
 
@@ -122,14 +122,14 @@ public sealed class LeaderLocator(
     {
         lock (_gate)
         {
-            var former = _leader;
-            if (_search.Task.IsCompleted && status.Term <= former!.Status.Term)
+            var formerLeader = _leader;
+            if (_search.Task.IsCompleted && status.Term <= formerLeader!.Status.Term)
                 return null;
-            var isSameNode = node == former?.Address;
-            _leader = new Target(node, status, isSameNode ? former!.Replaced : new CancellationTokenSource());
+            var isSameNode = node == formerLeader?.Address;
+            _leader = new Target(node, status, isSameNode ? formerLeader!.Replaced : new CancellationTokenSource());
             Invalidate();
             _search.SetResult(_leader);
-            return isSameNode ? null : former;
+            return isSameNode ? null : formerLeader;
         }
     }
 

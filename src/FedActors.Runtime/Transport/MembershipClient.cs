@@ -34,8 +34,9 @@ public sealed class MembershipClient : IDisposable
         _http.MaxResponseContentBufferSize = MaxAnswerLength;
     }
 
-    private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyOptions proxy, TimeProvider clock)
-        : this(HubTls.CreateClient(own, root, shown => IsHub(shown, root, clock), proxy))
+    private MembershipClient(
+        Func<X509Certificate2> getCertificate, X509Certificate2 root, ProxyOptions proxy, TimeProvider clock)
+        : this(HubTls.CreateClient(getCertificate, root, certificate => IsHub(certificate, root, clock), proxy))
     {
     }
 
@@ -72,7 +73,7 @@ public sealed class MembershipClient : IDisposable
     public async Task RefreshAsync(
         MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancellationToken)
     {
-        // The hub sends any other file than this one. So a fork shows, whatever its version.
+        // The hub sends its file whenever the id differs. So a fork is detected even if its version is not higher.
         if (await AskAsync(hubs, $"members?known={identity.Members.Id}", body: null, cancellationToken) is not { } file)
             return;
         try
@@ -88,13 +89,13 @@ public sealed class MembershipClient : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    private static bool IsHub(X509Certificate2 shown, X509Certificate2 root, TimeProvider clock) =>
-        Certificates.FaultOfMember(shown, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
+    private static bool IsHub(X509Certificate2 certificate, X509Certificate2 root, TimeProvider clock) =>
+        Certificates.FaultOfMember(certificate, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
 
     private static Func<X509Certificate2> ShowCertificate(MemberIdentity identity)
     {
-        var own = new LocalCertificate(identity);
-        return () => own.Newest.TargetCertificate;
+        var localCertificate = new LocalCertificate(identity);
+        return () => localCertificate.Newest.TargetCertificate;
     }
 
     // Returns a members file, or null if the hub has none for this member.

@@ -12,12 +12,12 @@ namespace FedActors.Runtime.Transport;
 /// hub never connects to a hospital.
 /// <code>
 ///   hub connection                           gateway
-///      │ ── Hello ───────────────────────────▶ │
+///      │ ── SessionHello ────────────────────▶ │
 ///      │ ◀───────────────────── Challenge ──── │   signed; both random numbers name the session
 ///      │ ◀───────────── or VersionRefused ──── │
 ///      │ ── Posted (first: Attach) ──────────▶ │   signed messages, numbered without a gap
-///      │ ◀───────────────────────── Heard ──── │
-///      │ ── MailRequested ──────────────────────▶ │   the hub waits until it has a message
+///      │ ◀────────────────── Acknowledged ──── │
+///      │ ── MailRequested ───────────────────▶ │   the hub waits until it has a message
 ///      │ ◀────────────────────────── Mail ──── │   signed messages, repeated until the next question confirms them
 ///      │ ◀──────── Broken or NotLeading ────── │   in reply to any question
 /// </code>
@@ -26,7 +26,7 @@ namespace FedActors.Runtime.Transport;
 /// </summary>
 public static class SessionProtocol
 {
-    /// <summary>The largest piece in one <see cref="Envelope"/>, in bytes. Akka drops frames over 128,000 bytes, and
+    /// <summary>The largest chunk in one <see cref="Envelope"/>, in bytes. Akka drops frames over 128,000 bytes, and
     /// arrays above 85,000 are slow to collect.</summary>
     public const int PieceBytes = 80_000;
 
@@ -114,12 +114,12 @@ public static class SessionProtocol
                 Term).Seal();
     }
 
-    /// <summary>Both ways. One piece of one message.</summary>
-    /// <param name="Number">Counts the pieces in each direction, from 1 and without gaps.</param>
+    /// <summary>Both ways. One chunk of one message.</summary>
+    /// <param name="Number">Counts the chunks in each direction, from 1 and without gaps.</param>
     /// <param name="Conversation">Identifies the sender or receiver at the hub; 0 for the session itself.</param>
     /// <param name="Manifest">Names the message's kind.</param>
-    /// <param name="Part">The index of this piece in its message, from 0.</param>
-    /// <param name="Parts">The number of pieces in the message.</param>
+    /// <param name="Part">The index of this chunk in its message, from 0.</param>
+    /// <param name="Parts">The number of chunks in the message.</param>
     /// <param name="Bytes">At most <see cref="PieceBytes"/>.</param>
     public sealed record Envelope(
         Digest Session, HospitalId Hospital, bool IsUp, long Number, long Conversation, string Manifest, int Part,

@@ -71,8 +71,8 @@ public sealed partial class ConsoleRequest(HttpContext context)
         return SendHtml(report, StatusCodes.Status200OK);
     }
 
-    /// <summary>Ends a form. A reload of the next page does not send the form again.</summary>
-    /// <param name="path">From the first page, with its names escaped.</param>
+    /// <summary>Redirects after a form post, so that reloading the next page does not post the form again.</summary>
+    /// <param name="path">Relative to the console's root, and already escaped.</param>
     public IResult GoTo(string path) => Results.LocalRedirect($"{context.Request.PathBase}/{path}");
 
     internal Task ExplainAsync(FaultException refused)
@@ -95,13 +95,13 @@ public sealed partial class ConsoleRequest(HttpContext context)
     private static IResult SendHtml(string html, int status) =>
         Results.Text(Suspect().Replace(html, KeepIfVisible), "text/html; charset=utf-8", statusCode: status);
 
-    private static string KeepIfVisible(Match letter)
+    private static string KeepIfVisible(Match match)
     {
-        var code = letter.Groups[1].Success ? Convert.ToInt32(letter.Groups[1].Value, 16) : letter.Value[0];
-        return CharUnicodeInfo.GetUnicodeCategory(code) == UnicodeCategory.Format ? "" : letter.Value;
+        var codePoint = match.Groups[1].Success ? Convert.ToInt32(match.Groups[1].Value, 16) : match.Value[0];
+        return CharUnicodeInfo.GetUnicodeCategory(codePoint) == UnicodeCategory.Format ? "" : match.Value;
     }
 
-    // Razor writes some characters as numbers.
+    // Matches a Unicode format character, or a numeric character reference that Razor has written, such as "&#x202E;".
     [GeneratedRegex(@"\p{Cf}|&#x([0-9A-F]+);")]
     private static partial Regex Suspect();
 }

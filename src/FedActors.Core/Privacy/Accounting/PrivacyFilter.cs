@@ -44,9 +44,9 @@ internal sealed class PrivacyFilter
 {
     private readonly CompositionRule _rule;
     private readonly RdpAccountant? _divergences;                               // null for basic composition
-    private readonly Pair _pairs;
+    private readonly EpsilonDelta _pairs;
 
-    private PrivacyFilter(CompositionRule rule, RdpAccountant? divergences, Pair pairs) =>
+    private PrivacyFilter(CompositionRule rule, RdpAccountant? divergences, EpsilonDelta pairs) =>
         (_rule, _divergences, _pairs) = (rule, divergences, pairs);
 
     /// <summary>The largest privacy loss of everything added so far, rounded up.</summary>
@@ -81,7 +81,7 @@ internal sealed class PrivacyFilter
     public PrivacyFilter Add(PrivacyBudget loss) => new(_rule, _divergences, _pairs.Add(loss));
 
     // A reconciliation charges the difference between two ledgers. This difference must cover the jobs between them.
-    private Pair ComputeTotal(double maxDelta)
+    private EpsilonDelta ComputeTotal(double maxDelta)
     {
         if (_divergences is not { IsEmpty: false } jobs)
             return _pairs;
@@ -89,17 +89,19 @@ internal sealed class PrivacyFilter
         return _pairs.Add(new PrivacyBudget(jobs.Additive(delta), delta));
     }
 
-    private readonly record struct Pair(decimal Epsilon, decimal Delta)
+    private readonly record struct EpsilonDelta(decimal Epsilon, decimal Delta)
     {
-        public Pair Add(PrivacyBudget loss) => new(Epsilon + Decimal(loss.Epsilon), Delta + Decimal(loss.Delta));
+        public EpsilonDelta Add(PrivacyBudget loss) =>
+            new(Epsilon + ToDecimal(loss.Epsilon), Delta + ToDecimal(loss.Delta));
 
-        public bool IsWithin(PrivacyBudget limit) => Epsilon <= Decimal(limit.Epsilon) && Delta <= Decimal(limit.Delta);
+        public bool IsWithin(PrivacyBudget limit) =>
+            Epsilon <= ToDecimal(limit.Epsilon) && Delta <= ToDecimal(limit.Delta);
 
         public PrivacyBudget ToBudget() => new((double)Epsilon, (double)Delta);
 
         // The decimal that people write for a number, so that ten jobs with 1e-6 give exactly 1e-5. Numbers with more
         // than 28 decimals are rounded up.
-        private static decimal Decimal(double value)
+        private static decimal ToDecimal(double value)
         {
             var text = value.ToString("R", CultureInfo.InvariantCulture);
             var written = decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);

@@ -16,9 +16,10 @@ namespace FedActors.Core.Privacy.Accounting;
 /// <summary>ln E[r^s] for one sampling rate and one noise multiplier.</summary>
 internal sealed class SampledGaussianMoments
 {
-    /// <summary>The largest relative error of the logarithm of a moment.</summary>
+    /// <summary>The largest relative error of the logarithm of a moment: 2^-40.</summary>
     public const double RelativeError = 9.094947017729282e-13;
 
+    // The integration range extends this many standard deviations beyond the outermost peaks.
     private const double HalfWidth = 13;
 
     private readonly double _rate;
@@ -63,6 +64,8 @@ internal sealed class SampledGaussianMoments
 
         var sum = 0.0;
         var scale = _spacing * StandardNormal.DensityAtZero;
+        // Below e^500 the terms fit in a double. Terms under e^-120 of the peak are negligible, and above e^40 so is
+        // the constant 1.
         if (peak < 500)
         {
             foreach (var (halfSquare, excess, logRatio) in nodes)
@@ -72,6 +75,7 @@ internal sealed class SampledGaussianMoments
                         : Math.Exp(-halfSquare) * Curvature(s, excess, logRatio);
             return StableMath.Log1p(scale * sum);
         }
+        // Otherwise use log-sum-exp around the peak, without the terms under e^-60 of it.
         foreach (var (halfSquare, _, logRatio) in nodes)
             if (s * logRatio - halfSquare - peak is > -60 and var exponent)
                 sum += Math.Exp(exponent);
@@ -96,11 +100,11 @@ internal sealed class SampledGaussianMoments
     /// <summary>(t^2/2, u, ln(1 + u)) at t = spacing * (first..last), x = sigma t. Kept for the next order.</summary>
     private ReadOnlySpan<(double HalfSquare, double Excess, double LogRatio)> Nodes(int first, int last)
     {
-        var known = _first + _nodes.Length - 1;
-        if (_nodes.Length == 0 || first < _first || last > known)
+        var lastCachedIndex = _first + _nodes.Length - 1;
+        if (_nodes.Length == 0 || first < _first || last > lastCachedIndex)
         {
             if (_nodes.Length > 0)
-                (first, last) = (Math.Min(first, _first), Math.Max(last, known));
+                (first, last) = (Math.Min(first, _first), Math.Max(last, lastCachedIndex));
             (_first, _nodes) = (first, [.. Enumerable.Range(first, last - first + 1).Select(Node)]);
         }
         return _nodes.AsSpan(first - _first, last - first + 1);

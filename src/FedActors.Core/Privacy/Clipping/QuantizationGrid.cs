@@ -1,5 +1,5 @@
 //  Noisy sums on a grid
-//      Converts a sum of clipped contributions to whole numbers, in units of clip / 2^bits. Adds exact discrete
+//      Converts a sum of clipped contributions to integers, in units of clip / 2^bits. Adds exact discrete
 //      Gaussian noise, or this party's share of the noise. Only then converts the result back to doubles.
 //  Source:   Abadi et al., CCS 2016 (clip, add, noise). Integers avoid the gaps of floating point: Mironov, CCS 2012;
 //            Canonne, Kamath, Steinke, NeurIPS 2020. Shares: Kairouz, Liu, Steinke, ICML 2021.
@@ -57,7 +57,7 @@ public sealed class QuantizationGrid
         Shares = shares;
         Bits = bits;
         _unitsPerOne = Math.ScaleB(1, bits) / clip;
-        // A whole number, so that its product with z is exact. Then sigma^2 is a fraction that was only ever rounded
+        // An integer, so that its product with z is exact. Then sigma^2 is a fraction that was only ever rounded
         // up.
         var summed = GridSensitivity.Summed(Math.ScaleB(1, bits), maxUnits);
         L2 = Math.Ceiling(GridSensitivity.RoundedL2(summed, dimension));
@@ -89,7 +89,7 @@ public sealed class QuantizationGrid
     /// <summary>The clip is 2^Bits grid units.</summary>
     public int Bits { get; }
 
-    /// <summary>Largest change that one unit causes in the whole-number sum, in grid units. The noise is scaled by
+    /// <summary>Largest change that one unit causes in the integer sum, in grid units. The noise is scaled by
     /// it.</summary>
     public double L2 { get; }
 
@@ -118,7 +118,7 @@ public sealed class QuantizationGrid
     /// difference between two neighbouring data sets.</param>
     /// <param name="maxUnits">Largest absolute value of a coordinate, in clips. At least 1.</param>
     /// <param name="random">Independent random bits from the operating system.</param>
-    /// <param name="released">Length <see cref="Dimension"/>. Overwritten with whole numbers that include the
+    /// <param name="released">Length <see cref="Dimension"/>. Overwritten with integers that include the
     /// noise.</param>
     public void Release(ClippedSum sum, int maxUnits, IRandomSource random, Span<long> released)
     {
@@ -182,25 +182,26 @@ public sealed class QuantizationGrid
         var sums = Read(sum).Slice(first, weights.Length);
         var max = (double)maxUnits * (1L << Bits);
         var perUnit = -rate / _unitsPerOne;
-        var min = Vector512.Create(-max);
-        var all = Vector512.Create(max);
-        var kept = Vector512.Create(keep);
-        var each = Vector512.Create(perUnit);
+        var minVector = Vector512.Create(-max);
+        var maxVector = Vector512.Create(max);
+        var keepVector = Vector512.Create(keep);
+        var stepVector = Vector512.Create(perUnit);
         while (!sums.IsEmpty)
         {
-            var own = noise.Next(sums.Length);
+            var noiseDraws = noise.Next(sums.Length);
             var i = 0;
-            for (; i + Lanes <= own.Length; i += Lanes)
+            for (; i + Lanes <= noiseDraws.Length; i += Lanes)
             {
-                var whole = DeterministicSum.ToWhole(Whole(Vector512.Create(sums.Slice(i, Lanes)), min, all));
-                var released = Vector512.ConvertToDouble(whole + Vector512.Create(own.Slice(i, Lanes)));
+                var integers =
+                    DeterministicSum.ToWhole(Whole(Vector512.Create(sums.Slice(i, Lanes)), minVector, maxVector));
+                var released = Vector512.ConvertToDouble(integers + Vector512.Create(noiseDraws.Slice(i, Lanes)));
                 var weight = Vector512.Create((ReadOnlySpan<double>)weights.Slice(i, Lanes));
-                Vector512.FusedMultiplyAdd(released, each, weight * kept).CopyTo(weights[i..]);
+                Vector512.FusedMultiplyAdd(released, stepVector, weight * keepVector).CopyTo(weights[i..]);
             }
-            for (; i < own.Length; i++)
-                weights[i] = Math.FusedMultiplyAdd(Whole(sums[i], max) + own[i], perUnit, weights[i] * keep);
-            sums = sums[own.Length..];
-            weights = weights[own.Length..];
+            for (; i < noiseDraws.Length; i++)
+                weights[i] = Math.FusedMultiplyAdd(Whole(sums[i], max) + noiseDraws[i], perUnit, weights[i] * keep);
+            sums = sums[noiseDraws.Length..];
+            weights = weights[noiseDraws.Length..];
         }
     }
 

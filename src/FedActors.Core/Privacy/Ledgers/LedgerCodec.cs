@@ -29,7 +29,8 @@ public static class LedgerCodec
     /// <summary>Larger than any record. A larger length means that the file is damaged.</summary>
     private const int MaxPayloadLength = 1 << 16;
 
-    private const int FrameBytes = 4 + Digest.Size;
+    private const int LengthBytes = 4;
+    private const int FrameBytes = LengthBytes + Digest.Size;
 
     /// <summary>The first line of a ledger file.</summary>
     public static ReadOnlySpan<byte> Preamble => Encoding.ASCII.GetBytes($"{Title}{Version}\n");
@@ -69,8 +70,8 @@ public static class LedgerCodec
         var payload = Payload(record.Sequence, record.Previous, record.Event);
         var frame = new byte[payload.Length + FrameBytes];
         BinaryPrimitives.WriteInt32BigEndian(frame, payload.Length);
-        payload.CopyTo(frame.AsSpan(4));
-        record.Hash.CopyTo(frame.AsSpan(4 + payload.Length));
+        payload.CopyTo(frame.AsSpan(LengthBytes));
+        record.Hash.CopyTo(frame.AsSpan(LengthBytes + payload.Length));
         return frame;
     }
 
@@ -80,17 +81,17 @@ public static class LedgerCodec
     {
         record = null;
         length = 0;
-        if (bytes.Length < 4)
+        if (bytes.Length < LengthBytes)
             return Reading.CutOff;
         var size = BinaryPrimitives.ReadInt32BigEndian(bytes);
         if (size is < 0 or > MaxPayloadLength)
             return Reading.Changed;
         if (bytes.Length < size + FrameBytes)
             return Reading.CutOff;
-        var payload = bytes.Slice(4, size);
+        var payload = bytes.Slice(LengthBytes, size);
         Span<byte> hash = stackalloc byte[Digest.Size];
         SHA256.HashData(payload, hash);
-        if (!hash.SequenceEqual(bytes.Slice(4 + size, Digest.Size)))
+        if (!hash.SequenceEqual(bytes.Slice(LengthBytes + size, Digest.Size)))
             return Reading.Changed;
         try
         {
@@ -116,14 +117,14 @@ public static class LedgerCodec
         switch (@event)
         {
             case LedgerEvent.Opened e:
-                writer.Start(1, e.At);
+                writer.Start(EventKind.Opened, e.At);
                 writer.Text(e.Scope);
                 writer.Int32(e.Rule.RenyiOrder ?? 0);
                 writer.Double(e.Rule.Delta);
                 writer.Budget(e.Limit);
                 break;
             case LedgerEvent.Granted e:
-                writer.Start(2, e.At);
+                writer.Start(EventKind.Granted, e.At);
                 writer.Text(e.Job);
                 writer.Hash(e.PlanHash);
                 Write(writer, e.Terms.Release);
@@ -138,17 +139,17 @@ public static class LedgerCodec
                 writer.Int32(e.Attempt);
                 break;
             case LedgerEvent.Closed e:
-                writer.Start(4, e.At);
+                writer.Start(EventKind.Closed, e.At);
                 writer.Int64(e.Grant);
                 break;
             case LedgerEvent.Contradicted e:
-                writer.Start(5, e.At);
+                writer.Start(EventKind.Contradicted, e.At);
                 writer.Int64(e.Witnessed.Sequence);
                 writer.Hash(e.Witnessed.Hash);
                 writer.Budget(e.Witnessed.Spent);
                 break;
             case LedgerEvent.Reconciled e:
-                writer.Start(6, e.At);
+                writer.Start(EventKind.Reconciled, e.At);
                 writer.Text(e.Operator);
                 writer.Text(e.Reason);
                 writer.Budget(e.Charge);
@@ -165,31 +166,34 @@ public static class LedgerCodec
         var at = reader.Time();
         LedgerEvent read = kind switch
         {
-            1 => new LedgerEvent.Opened(
+            EventKind.Opened => new LedgerEvent.Opened(
                 at, reader.Text(),
                 new CompositionRule(reader.Int32() is var order and > 0 ? order : null, reader.Double()),
                 reader.Budget()),
-            2 => new LedgerEvent.Granted(
+            EventKind.Granted => new LedgerEvent.Granted(
                 at, reader.Text(), reader.Hash(),
                 PrivacyTerms.Recorded(ReadRelease(ref reader), reader.Int64(), reader.Budget()), reader.Budget()),
-            3 => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32()),
-            4 => new LedgerEvent.Closed(at, reader.Int64()),
-            5 => new LedgerEvent.Contradicted(at, new LedgerHead(reader.Int64(), reader.Hash(), reader.Budget())),
-            6 => new LedgerEvent.Reconciled(at, reader.Text(), reader.Text(), reader.Budget()),
-            7 => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32(), PatientSets.Training),
-            8 => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32(), PatientSets.HeldOut),
+            EventKind.ChargedAll => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32()),
+            EventKind.Closed => new LedgerEvent.Closed(at, reader.Int64()),
+            EventKind.Contradicted =>
+                new LedgerEvent.Contradicted(at, new LedgerHead(reader.Int64(), reader.Hash(), reader.Budget())),
+            EventKind.Reconciled => new LedgerEvent.Reconciled(at, reader.Text(), reader.Text(), reader.Budget()),
+            EventKind.ChargedTraining =>
+                new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32(), PatientSets.Training),
+            EventKind.ChargedHeldOut =>
+                new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32(), PatientSets.HeldOut),
             _ => throw new FormatException(),
         };
         reader.End();
         return read;
     }
 
-    // A charge of all patients keeps the bytes of 1.0 and 2.0.
+    // A charge for all patients has the same encoding as in FedActors 1.0 and 2.0.
     private static byte ChooseKind(PatientSets charged) => charged switch
     {
-        PatientSets.Training => 7,
-        PatientSets.HeldOut => 8,
-        _ => 3,
+        PatientSets.Training => EventKind.ChargedTraining,
+        PatientSets.HeldOut => EventKind.ChargedHeldOut,
+        _ => EventKind.ChargedAll,
     };
 
     private static void Write(Writer writer, DpEvent release)
@@ -197,17 +201,17 @@ public static class LedgerCodec
         switch (release)
         {
             case DpEvent.SampledGaussian e:
-                writer.Byte(1);
+                writer.Byte(MechanismKind.SampledGaussian);
                 writer.Doubles(e.SamplingRate, e.NoiseMultiplier);
                 break;
             case DpEvent.DistributedDiscreteGaussian e:
-                writer.Byte(2);
+                writer.Byte(MechanismKind.DistributedDiscreteGaussian);
                 writer.Doubles(e.SamplingRate, e.L2, e.L1, e.Sigma);
                 writer.Int32(e.Shares);
                 writer.Int32(e.Dimension);
                 break;
             case DpEvent.DeclaredGaussian e:
-                writer.Byte(3);
+                writer.Byte(MechanismKind.DeclaredGaussian);
                 writer.Doubles(e.SamplingRate, e.NoiseMultiplier);
                 break;
             default:
@@ -220,13 +224,34 @@ public static class LedgerCodec
     {
         DpEvent read = reader.Byte() switch
         {
-            1 => new DpEvent.SampledGaussian(reader.Double(), reader.Double(), 1),
-            2 => new DpEvent.DistributedDiscreteGaussian(
+            MechanismKind.SampledGaussian => new DpEvent.SampledGaussian(reader.Double(), reader.Double(), 1),
+            MechanismKind.DistributedDiscreteGaussian => new DpEvent.DistributedDiscreteGaussian(
                 reader.Double(), reader.Double(), reader.Double(), reader.Double(), reader.Int32(), reader.Int32(), 1),
-            3 => new DpEvent.DeclaredGaussian(reader.Double(), reader.Double(), 1),
+            MechanismKind.DeclaredGaussian => new DpEvent.DeclaredGaussian(reader.Double(), reader.Double(), 1),
             _ => throw new FormatException(),
         };
         return read with { Steps = reader.Int64() };
+    }
+
+    // The byte that identifies the type of an event. Part of the file format.
+    private static class EventKind
+    {
+        public const byte Opened = 1;
+        public const byte Granted = 2;
+        public const byte ChargedAll = 3;
+        public const byte Closed = 4;
+        public const byte Contradicted = 5;
+        public const byte Reconciled = 6;
+        public const byte ChargedTraining = 7;
+        public const byte ChargedHeldOut = 8;
+    }
+
+    // The byte that identifies the noise mechanism of a grant. Part of the file format.
+    private static class MechanismKind
+    {
+        public const byte SampledGaussian = 1;
+        public const byte DistributedDiscreteGaussian = 2;
+        public const byte DeclaredGaussian = 3;
     }
 
     private readonly struct Writer(MemoryStream stream)

@@ -86,8 +86,8 @@ public interface IStoredLedger : IDisposable
     LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now);
 
     /// <summary>Compares the ledger with a head that a witness remembers. After a refusal, do not charge.</summary>
-    /// <param name="own">The hospital's own public key.</param>
-    LedgerDecision Witness(SignedLedgerHead held, SigningPublicKey own, DateTimeOffset now);
+    /// <param name="localKey">The hospital's own public key.</param>
+    LedgerDecision Witness(SignedLedgerHead witnessed, SigningPublicKey localKey, DateTimeOffset now);
 }
 
 /// <summary>
@@ -233,11 +233,11 @@ public sealed class PrivacyLedger
         FindLatestGrant(request) is { } grant && grant.Round == request.Round && grant.Attempt == request.Attempt;
 
     /// <summary>Detects a rollback: checks a head that this hospital once signed and that a witness has kept.</summary>
-    /// <param name="own">Hash of this ledger's record with the same number, or null if there is none.</param>
-    public LedgerDecision Witness(LedgerHead witnessed, Digest? own, DateTimeOffset now)
+    /// <param name="localHash">Hash of this ledger's record with the same number, or null if there is none.</param>
+    public LedgerDecision Witness(LedgerHead witnessed, Digest? localHash, DateTimeOffset now)
     {
         var isAlreadyHandled = Contradiction is not null || witnessed.Sequence <= ReconciledAt;
-        if (isAlreadyHandled || own == witnessed.Hash)
+        if (isAlreadyHandled || localHash == witnessed.Hash)
             return Accept();
         return Accept(new LedgerEvent.Contradicted(now, witnessed));
     }
@@ -247,12 +247,12 @@ public sealed class PrivacyLedger
     /// This method charges the part of that amount after the last shared record, plus <paramref name="charge"/>. Each
     /// lost record may have charged one release. So each set of each open grant loses one release for each.
     /// </summary>
-    /// <param name="known">The newest head that the operator knows. The contradicting head counts too.</param>
+    /// <param name="knownHead">The newest head that the operator knows. The contradicting head counts too.</param>
     /// <param name="shared">The last head that both ledgers share, or the default if it is not known.</param>
     /// <exception cref="ArgumentException">The operator or the reason is missing, or the charge is negative or
     /// infinite. </exception>
     public LedgerDecision Reconcile(
-        string @operator, string reason, LedgerHead? known, LedgerHead shared, PrivacyBudget charge,
+        string @operator, string reason, LedgerHead? knownHead, LedgerHead shared, PrivacyBudget charge,
         DateTimeOffset now)
     {
         if (string.IsNullOrWhiteSpace(@operator) || string.IsNullOrWhiteSpace(reason))
@@ -261,7 +261,7 @@ public sealed class PrivacyLedger
         if (!isValid)
             throw new ArgumentException("Epsilon must be finite and at least 0, delta in [0, 1).", nameof(charge));
         // The operator's head has no signature. So it may raise the charge, but never lower it.
-        LedgerHead[] heads = [.. new[] { known, Contradiction }.OfType<LedgerHead>()];
+        LedgerHead[] heads = [.. new[] { knownHead, Contradiction }.OfType<LedgerHead>()];
         var missing = BoundMissingLoss(heads, shared);
         var charged = new PrivacyBudget(missing.Epsilon + charge.Epsilon, missing.Delta + charge.Delta);
         var newestSequence = heads.Max(head => (long?)head.Sequence);
@@ -344,10 +344,10 @@ public sealed class PrivacyLedger
     }
 
     // A lost record may have charged either set, so both lose it. The set with fewer charges can lose more.
-    private static IEnumerable<LedgerEvent> ListLostCharges(LedgerGrant grant, long lost, DateTimeOffset now)
+    private static IEnumerable<LedgerEvent> ListLostCharges(LedgerGrant grant, long lostRecords, DateTimeOffset now)
     {
         var lessCharged = grant.Spent.HeldOut < grant.Spent.Training ? PatientSets.HeldOut : PatientSets.Training;
-        for (long charged = 0; charged < Math.Min(lost, grant.CountLeft(lessCharged)); charged++)
+        for (long charged = 0; charged < Math.Min(lostRecords, grant.CountLeft(lessCharged)); charged++)
         {
             var sets = charged < grant.Left ? PatientSets.All : lessCharged;
             yield return new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt, sets);
@@ -355,7 +355,8 @@ public sealed class PrivacyLedger
     }
 
     // Rounds up, because the difference can be too small to see after rounding.
-    private static double BoundExcess(double other, double own) => other <= own ? 0 : Math.BitIncrement(other - own);
+    private static double BoundExcess(double loss, double sharedLoss) =>
+        loss <= sharedLoss ? 0 : Math.BitIncrement(loss - sharedLoss);
 
     // A single job reports its own loss. Several are composed at their best Renyi order, but never report less than
     // the largest single loss. The loss of reconciled records is known only at the enforced order.

@@ -18,7 +18,9 @@ using FedActors.Protocol.Randomness;
 
 namespace FedActors.Core.Privacy.Sampling;
 
-/// <summary>Noise for sums of whole numbers. Immutable and thread-safe. The running time depends on the drawn values.
+/// <summary>
+/// An exact rejection sampler for the discrete Gaussian distribution, which provides the noise for integer sums.
+/// Immutable and thread-safe. The running time depends on the drawn values.
 /// </summary>
 public sealed class DiscreteGaussian
 {
@@ -54,12 +56,12 @@ public sealed class DiscreteGaussian
         // The small Gaussian's sigma^2 is at least 2^11 and below 2^13. A smaller sigma^2 is used as it is.
         while (variance.Numerator >= variance.Denominator << 2 * _scaleBits + 13)
             _scaleBits++;
-        var small = new Rational(variance.Numerator, variance.Denominator << 2 * _scaleBits);
+        var baseVariance = new Rational(variance.Numerator, variance.Denominator << 2 * _scaleBits);
         _numeratorScale = (UInt128)variance.Denominator;
         _denominator = 2 * (UInt128)variance.Numerator;
-        _halfInverse = _scaleBits == 0 ? 0 : (ulong)((small.Denominator << 31) / small.Numerator);
-        _surelyKept = [.. Enumerable.Range(0, HalfNormal(small, 128).Length).Select(SurelyKept)];
-        _table = new DyadicTable(bits => WithTests(HalfNormal(small, bits)), stride: 2);
+        _halfInverse = _scaleBits == 0 ? 0 : (ulong)((baseVariance.Denominator << 31) / baseVariance.Numerator);
+        _surelyKept = [.. Enumerable.Range(0, HalfNormal(baseVariance, 128).Length).Select(SurelyKept)];
+        _table = new DyadicTable(bits => WithTests(HalfNormal(baseVariance, bits)), stride: 2);
     }
 
     /// <summary>
@@ -98,9 +100,9 @@ public sealed class DiscreteGaussian
     {
         while (noise.Length >= GaussianBlock.Size)
         {
-            var whole = Math.Min(noise.Length, Stretch) & -GaussianBlock.Size;
-            Draw(words, noise[..whole], whole, accelerated);
-            noise = noise[whole..];
+            var batchLength = Math.Min(noise.Length, Stretch) & -GaussianBlock.Size;
+            Draw(words, noise[..batchLength], batchLength, accelerated);
+            noise = noise[batchLength..];
         }
         if (noise.IsEmpty)
             return;
@@ -116,11 +118,11 @@ public sealed class DiscreteGaussian
     {
         Span<(ulong OfRest, ulong MinusZero)> marks = stackalloc (ulong, ulong)[Stretch / GaussianBlock.Size];
         marks = marks[..(noise.Length / GaussianBlock.Size)];
-        var unit = GaussianBlock.WordsOf(_scaleBits);
+        var wordsPerBlock = GaussianBlock.WordsOf(_scaleBits);
         for (int done = 0, blocks; done < marks.Length; done += blocks)
         {
-            var bits = words.Take(unit, marks.Length - done);
-            blocks = bits.Length / (8 * unit);
+            var bits = words.Take(wordsPerBlock, marks.Length - done);
+            blocks = bits.Length / (8 * wordsPerBlock);
             GaussianBlock.Run(_table, _scaleBits, bits,
                 noise.Slice(done * GaussianBlock.Size, blocks * GaussianBlock.Size), marks.Slice(done, blocks),
                 accelerated);
@@ -128,36 +130,36 @@ public sealed class DiscreteGaussian
 
         // Lists the marked draws first, then finishes them in loops with almost no random branches. So the processor
         // can work on several draws at once.
-        Span<ushort> ofRest = stackalloc ushort[Stretch + MarksAtOnce];
-        Span<ushort> again = stackalloc ushort[Stretch + MarksAtOnce];
-        var rests = 0;
-        var repeats = 0;
+        Span<ushort> restIndexes = stackalloc ushort[Stretch + MarksAtOnce];
+        Span<ushort> redrawIndexes = stackalloc ushort[Stretch + MarksAtOnce];
+        var restCount = 0;
+        var redrawCount = 0;
         for (var (block, at) = (0, 0); at < count; block++, at += GaussianBlock.Size)
         {
-            var wanted = count - at < GaussianBlock.Size ? (1UL << count - at) - 1 : ulong.MaxValue;
-            rests = List(marks[block].OfRest & wanted, at, ofRest, rests);
-            if ((marks[block].MinusZero & wanted) != 0)
-                repeats = List(marks[block].MinusZero & wanted, at, again, repeats);
+            var validMask = count - at < GaussianBlock.Size ? (1UL << count - at) - 1 : ulong.MaxValue;
+            restCount = List(marks[block].OfRest & validMask, at, restIndexes, restCount);
+            if ((marks[block].MinusZero & validMask) != 0)
+                redrawCount = List(marks[block].MinusZero & validMask, at, redrawIndexes, redrawCount);
         }
-        foreach (var place in ofRest[..rests])
+        foreach (var index in restIndexes[..restCount])
         {
-            again[repeats] = place;
-            repeats += DrawRest(words, out noise[place]);
+            redrawIndexes[redrawCount] = index;
+            redrawCount += DrawRest(words, out noise[index]);
         }
-        foreach (var place in again[..repeats])
-            noise[place] = Draw(words);
+        foreach (var index in redrawIndexes[..redrawCount])
+            noise[index] = Draw(words);
     }
 
     /// <summary>Adds the positions of the marks to the list. Writes a few invalid positions after them.</summary>
     /// <returns>The number of valid positions in the list.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int List(ulong marks, int start, Span<ushort> places, int count)
+    private static int List(ulong marks, int start, Span<ushort> indexes, int count)
     {
         do
         {
             for (var i = 0; i < MarksAtOnce; i++)
             {
-                places[count] = (ushort)(start + BitOperations.TrailingZeroCount(marks));
+                indexes[count] = (ushort)(start + BitOperations.TrailingZeroCount(marks));
                 count += marks != 0 ? 1 : 0;
                 marks &= marks - 1;
             }
@@ -195,7 +197,7 @@ public sealed class DiscreteGaussian
         // The first word has 13 bits for x and its kind, the sign, and y in the lowest bits. The second word is for the
         // test.
         var word = words.Next();
-        var coin = words.Next();
+        var testWord = words.Next();
         var drawn = _table.DrawRest(word, words);
         var x = drawn >> 1;
         var isTested = (ulong)drawn & 1;
@@ -204,16 +206,16 @@ public sealed class DiscreteGaussian
         if (value == 0 && (word >> SignIndex & 1) != 0)
             return 1;
         if (x >= _surelyKept.Length)
-            return isTested == 0 || IsKept(x, y, coin, words) ? 0 : 1;
+            return isTested == 0 || IsKept(x, y, testWord, words) ? 0 : 1;
         var bound = _surelyKept[x];
-        var (first, second, surplus) = Uniforms(coin, bound);
+        var (first, second, surplus) = Uniforms(testWord, bound);
         var (min, max) = Gamma(x, y);
         // The highest bit of a difference is the result of a comparison: first below gamma, then not below gamma/2.
-        var isUndone = first - min & max / 2 - (second << KnownBits - TestBits);
-        var isUnclear = first - max & ~isUndone | surplus - bound;
-        if (((ulong)isUnclear >> 63 & isTested) != 0)
-            return IsKept(x, y, coin, words) ? 0 : 1;
-        return (int)((ulong)isUndone >> 63 & isTested);
+        var isRejected = first - min & max / 2 - (second << KnownBits - TestBits);
+        var isUndecided = first - max & ~isRejected | surplus - bound;
+        if (((ulong)isUndecided >> 63 & isTested) != 0)
+            return IsKept(x, y, testWord, words) ? 0 : 1;
+        return (int)((ulong)isRejected >> 63 & isTested);
     }
 
     private long Signed(int x, ulong word)
@@ -235,11 +237,11 @@ public sealed class DiscreteGaussian
 
     /// <summary>Returns true with probability exp(-gamma), gamma = y (y + 2 k x)/(2 sigma^2). The first 12 bits of the
     /// first uniform number are known to be below <see cref="SurelyKept"/>.</summary>
-    /// <param name="coin">The random word for the test.</param>
-    private bool IsKept(int x, long y, ulong coin, RandomWordBuffer words)
+    /// <param name="testWord">The random word for the test.</param>
+    private bool IsKept(int x, long y, ulong testWord, RandomWordBuffer words)
     {
         var bound = x < _surelyKept.Length ? _surelyKept[x] : SurelyKept(x);
-        var (first, second, surplus) = Uniforms(coin, bound);
+        var (first, second, surplus) = Uniforms(testWord, bound);
         while (surplus < (1L << 32) % bound)
             (first, second, surplus) = Uniforms(words.Next(), bound);
         var numerator = checked(_numeratorScale * (UInt128)y * ((UInt128)y + ((UInt128)x << (_scaleBits + 1))));
@@ -267,7 +269,7 @@ public sealed class DiscreteGaussian
     /// A lower and an upper bound on 2^32 gamma, from 16 bits of y. They decide almost all tests without wide numbers.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private (long Min, long Most) Gamma(int x, long y)
+    private (long Min, long Max) Gamma(int x, long y)
     {
         var part = (ulong)(y << 16 >> _scaleBits);
         var twice = (ulong)x << 17;

@@ -11,7 +11,7 @@ using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Privacy.Sampling;
 
-/// <summary>Draws whole numbers of at least 0. Uses integer arithmetic only.</summary>
+/// <summary>Draws non-negative integers exactly, with Walker's alias method and integer arithmetic only.</summary>
 internal sealed class DyadicTable
 {
     /// <summary>The result of <see cref="Look"/> if the value must be drawn from the rest.</summary>
@@ -61,8 +61,8 @@ internal sealed class DyadicTable
     {
         // Calculated without a branch, because the processor cannot predict a random choice.
         int column = word >> 8, other = _other[column];
-        var isOwn = (word & Height - 1) - _below[column] >> 31;
-        return other ^ (other ^ column) & isOwn;
+        var primaryMask = (word & Height - 1) - _below[column] >> 31;
+        return other ^ (other ^ column) & primaryMask;
     }
 
     /// <summary>Draws a value from the rest.</summary>
@@ -78,19 +78,19 @@ internal sealed class DyadicTable
     // column with a value that has too many.
     private void Fill()
     {
-        var left = _counts.ToArray();
-        var missing = new Stack<int>();
-        var abundant = new Stack<int>();
+        var remainingCounts = _counts.ToArray();
+        var underfull = new Stack<int>();
+        var overfull = new Stack<int>();
         for (var value = 0; value < Columns; value++)
-            (left[value] < Height ? missing : abundant).Push(value);
-        while (missing.TryPop(out var column))
+            (remainingCounts[value] < Height ? underfull : overfull).Push(value);
+        while (underfull.TryPop(out var column))
         {
-            var giver = abundant.Pop();
-            (_below[column], _other[column]) = ((byte)left[column], (byte)giver);
-            left[giver] -= Height - left[column];
-            (left[giver] < Height ? missing : abundant).Push(giver);
+            var donor = overfull.Pop();
+            (_below[column], _other[column]) = ((byte)remainingCounts[column], (byte)donor);
+            remainingCounts[donor] -= Height - remainingCounts[column];
+            (remainingCounts[donor] < Height ? underfull : overfull).Push(donor);
         }
-        foreach (var column in abundant)
+        foreach (var column in overfull)
             _other[column] = (byte)column;
     }
 

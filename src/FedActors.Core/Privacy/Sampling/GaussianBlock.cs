@@ -56,19 +56,20 @@ internal static class GaussianBlock
         DyadicTable table, int scaleBits, ReadOnlySpan<byte> bits, Span<long> values,
         Span<(ulong OfRest, ulong MinusZero)> marks)
     {
-        ref var from = ref MemoryMarshal.GetReference(bits);
-        ref var to = ref MemoryMarshal.GetReference(values);
+        ref var randomBytes = ref MemoryMarshal.GetReference(bits);
+        ref var output = ref MemoryMarshal.GetReference(values);
         Span<byte> memory = stackalloc byte[Size];
         ref var symbols = ref MemoryMarshal.GetReference(memory);
         for (var block = 0; block < marks.Length; block++)
         {
-            var column = Vector512.LoadUnsafe(ref from);
+            var column = Vector512.LoadUnsafe(ref randomBytes);
             var isUpper = Vector512.LessThan(column.AsSByte(), Vector512<sbyte>.Zero).AsByte();
-            var isOwn = Vector512.LessThan(Vector512.LoadUnsafe(ref from, Size), Look(table.Below, column, isUpper));
-            Vector512.ConditionalSelect(isOwn, column, Look(table.Other, column, isUpper)).StoreUnsafe(ref symbols);
-            marks[block] = Finish(ref symbols, scaleBits, ref from, ref to);
-            from = ref Unsafe.Add(ref from, 8 * WordsOf(scaleBits));
-            to = ref Unsafe.Add(ref to, Size);
+            var isPrimary =
+                Vector512.LessThan(Vector512.LoadUnsafe(ref randomBytes, Size), Look(table.Below, column, isUpper));
+            Vector512.ConditionalSelect(isPrimary, column, Look(table.Other, column, isUpper)).StoreUnsafe(ref symbols);
+            marks[block] = Finish(ref symbols, scaleBits, ref randomBytes, ref output);
+            randomBytes = ref Unsafe.Add(ref randomBytes, 8 * WordsOf(scaleBits));
+            output = ref Unsafe.Add(ref output, Size);
         }
     }
 
@@ -89,50 +90,51 @@ internal static class GaussianBlock
         DyadicTable table, int scaleBits, ReadOnlySpan<byte> bits, Span<long> values,
         Span<(ulong OfRest, ulong MinusZero)> marks)
     {
-        ref var from = ref MemoryMarshal.GetReference(bits);
-        ref var to = ref MemoryMarshal.GetReference(values);
+        ref var randomBytes = ref MemoryMarshal.GetReference(bits);
+        ref var output = ref MemoryMarshal.GetReference(values);
         Span<byte> memory = stackalloc byte[Size];
         ref var symbols = ref MemoryMarshal.GetReference(memory);
         for (var block = 0; block < marks.Length; block++)
         {
             for (var lane = 0; lane < Size; lane++)
             {
-                var place = Unsafe.Add(ref from, Size + lane);
-                memory[lane] = (byte)table.Look(Unsafe.Add(ref from, lane) << 8 | place);
+                var position = Unsafe.Add(ref randomBytes, Size + lane);
+                memory[lane] = (byte)table.Look(Unsafe.Add(ref randomBytes, lane) << 8 | position);
             }
-            marks[block] = Finish(ref symbols, scaleBits, ref from, ref to);
-            from = ref Unsafe.Add(ref from, 8 * WordsOf(scaleBits));
-            to = ref Unsafe.Add(ref to, Size);
+            marks[block] = Finish(ref symbols, scaleBits, ref randomBytes, ref output);
+            randomBytes = ref Unsafe.Add(ref randomBytes, 8 * WordsOf(scaleBits));
+            output = ref Unsafe.Add(ref output, Size);
         }
     }
 
     // Calculates the values and marks of a block from x. If y has up to 15 bits, then x, y and the sign fit in 32 bits.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static (ulong OfRest, ulong MinusZero) Finish(
-        ref byte symbols, int scaleBits, ref byte from, ref long to)
+        ref byte symbols, int scaleBits, ref byte randomBytes, ref long output)
     {
         var upperBits = Math.Min(scaleBits, UpperBits);
         var lowerBits = Math.Max(0, scaleBits - UpperBits);
         var upperMask = (1 << upperBits) - 1;
         var lowerMask = (1 << lowerBits) - 1;
-        ref var words = ref Unsafe.As<byte, short>(ref Unsafe.Add(ref from, 2 * Size));
+        ref var words = ref Unsafe.As<byte, short>(ref Unsafe.Add(ref randomBytes, 2 * Size));
         for (var lane = 0; lane < Size; lane += Lanes)
         {
             var word = Widen(Vector256.LoadUnsafe(ref words, (nuint)lane));
             var upper = Widen(ref symbols, lane) << upperBits | word & Vector512.Create(upperMask);
             // s has all bits set for a negative number: then (m ^ s) - s is -m.
             var sign = word >> UpperBits;
-            ref var here = ref Unsafe.Add(ref to, lane);
+            ref var destination = ref Unsafe.Add(ref output, lane);
             if (lowerBits == 0)
             {
                 var value = (upper ^ sign) - sign;
-                Widen(value.GetLower()).StoreUnsafe(ref here);
-                Widen(value.GetUpper()).StoreUnsafe(ref here, Lanes / 2);
+                Widen(value.GetLower()).StoreUnsafe(ref destination);
+                Widen(value.GetUpper()).StoreUnsafe(ref destination, Lanes / 2);
                 continue;
             }
             var lower = Widen(Vector256.LoadUnsafe(ref words, (nuint)(Size + lane))) & Vector512.Create(lowerMask);
-            Signed(upper.GetLower(), lowerBits, lower.GetLower(), sign.GetLower()).StoreUnsafe(ref here);
-            Signed(upper.GetUpper(), lowerBits, lower.GetUpper(), sign.GetUpper()).StoreUnsafe(ref here, Lanes / 2);
+            Signed(upper.GetLower(), lowerBits, lower.GetLower(), sign.GetLower()).StoreUnsafe(ref destination);
+            Signed(upper.GetUpper(), lowerBits, lower.GetUpper(), sign.GetUpper())
+                .StoreUnsafe(ref destination, Lanes / 2);
         }
         // Minus zero: the sign is set and the value is 0.
         var isZero = Find(ref symbols, 0) & Find(ref words, upperMask | SignBit, SignBit);
@@ -145,8 +147,8 @@ internal static class GaussianBlock
     private static Vector512<long> Signed(
         Vector256<int> upper, int lowerBits, Vector256<int> lower, Vector256<int> sign)
     {
-        var all = Widen(sign);
-        return ((Widen(upper) << lowerBits | Widen(lower)) ^ all) - all;
+        var signMask = Widen(sign);
+        return ((Widen(upper) << lowerBits | Widen(lower)) ^ signMask) - signMask;
     }
 
     // Marks the lanes that contain the given byte.
@@ -158,10 +160,11 @@ internal static class GaussianBlock
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Find(ref short words, int mask, int word)
     {
-        var seen = Vector512.Create((short)mask);
-        var wanted = Vector512.Create((short)word);
-        return Vector512.Equals(Vector512.LoadUnsafe(ref words) & seen, wanted).ExtractMostSignificantBits()
-            | Vector512.Equals(Vector512.LoadUnsafe(ref words, Size / 2) & seen, wanted).ExtractMostSignificantBits()
+        var maskVector = Vector512.Create((short)mask);
+        var expected = Vector512.Create((short)word);
+        return Vector512.Equals(Vector512.LoadUnsafe(ref words) & maskVector, expected).ExtractMostSignificantBits()
+            | Vector512.Equals(Vector512.LoadUnsafe(ref words, Size / 2) & maskVector, expected)
+                .ExtractMostSignificantBits()
             << Size / 2;
     }
 
