@@ -58,6 +58,6 @@ public sealed class SampleLimitsTests
             return AccessLevel.Trusted;
         var job = JobFile.Open(Path.Combine(folder, "job.conf"), []).Read();
         var run = AnalysisRun.Open(job.Compile(), new TrainKind().Outline);
-        return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), minCount: 5).Level;
+        return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), policyMinCount: 5).Level;
     }
 }

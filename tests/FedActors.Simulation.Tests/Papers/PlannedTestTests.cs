@@ -34,7 +34,7 @@ public sealed class PlannedTestTests : IDisposable
             "simulate", study, "--data", Paper.Folder, "--out", In("out"), "--no-comparison");
 
         Assert.That(exitCode, Is.Zero, error);
-        Assert.That(StudyAccess.Derive(plan, planned, minCount: 5).Level, Is.EqualTo(AccessLevel.Planned));
+        Assert.That(StudyAccess.Derive(plan, planned, policyMinCount: 5).Level, Is.EqualTo(AccessLevel.Planned));
         var (trained, tested) = (Read("fit"), Read("test"));
         Assert.That(trained.Steps.Select(step => step.Hospitals.Length), Is.All.EqualTo(4), "Nobody may drop out.");
         Assert.That((tested.Patients!.Hospitals, tested.Metrics!.Auroc > 0), Is.EqualTo((1, true)));

@@ -54,7 +54,7 @@ public sealed class PatientSetsTests
     {
         var ledger = Spend(PatientSets.Training, PatientSets.Training, PatientSets.Training);
 
-        var reconciled = ledger.Reconcile("ada", "lost disk", known: null, shared: default, charge: default, Now);
+        var reconciled = ledger.Reconcile("ada", "lost disk", knownHead: null, shared: default, charge: default, Now);
 
         Assert.That(reconciled.Next().Grants.Single().CountLeft(PatientSets.HeldOut), Is.Zero);
     }

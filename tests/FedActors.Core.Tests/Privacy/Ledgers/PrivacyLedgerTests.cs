@@ -169,7 +169,7 @@ public sealed class PrivacyLedgerTests
     {
         var common = New().Charged("a", 1);
         var (mine, other) = (common.Charged("b", 1), common.Charged("c", 1));
-        var stopped = mine.Witness(other.Head, own: mine.Head.Hash, Now).Next();
+        var stopped = mine.Witness(other.Head, localHash: mine.Head.Hash, Now).Next();
         var spent = stopped.Reconcile("Dr. Ode", "two agents ran", null, default, default, Now).Next().Spent;
         Assert.That(spent.Epsilon, Is.EqualTo(mine.Spent.Epsilon + other.Spent.Epsilon).Within(1e-12));
     }
