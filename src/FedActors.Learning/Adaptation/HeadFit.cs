@@ -1,7 +1,7 @@
 //  The fit of a head at one hospital
 //      A head is a regression on some features. Each fit here is a ridge regression that shrinks towards a given
 //      head, and not towards 0. So a hospital with few patients stays near the federated model.
-//  Recalibration:  a regression on the given head's own scores. It begins with the intercept 0 and the slope 1.
+//  Recalibration:  a regression on the given head's linear predictors. It begins with the intercept 0 and the slope 1.
 //  Choice:   the candidates are the recalibrated head, and that head with a correction from the features, at three
 //            penalties. An inner cross-validation scores each. The result is their mean, weighted by the likelihood
 //            of the patients whom each had not seen. With few events, the single best candidate would be chance.
@@ -56,24 +56,24 @@ internal sealed class HeadFit(ModelPlan head)
     public FittedHead Adapt(PatientTable rows, int[] patients, double[] start)
     {
         var point = _weights.ToPoint(start);
-        return Average(rows, patients, design =>
+        return AverageCandidates(rows, patients, design =>
         {
             var recalibrated = Recalibrate(design, point);
-            return [recalibrated, .. AddHeads(design, recalibrated)];
+            return [recalibrated, .. FitCorrectedHeads(design, recalibrated)];
         });
     }
 
     /// <summary>Fits a head that knows only these rows.</summary>
     /// <inheritdoc cref="Adapt" path="/param"/>
     public FittedHead FitAlone(PatientTable rows, int[] patients) =>
-        Average(rows, patients, design => AddHeads(design, new double[Blocks * design.Features]));
+        AverageCandidates(rows, patients, design => FitCorrectedHeads(design, new double[Blocks * design.Features]));
 
     /// <summary>The loss of some weights: minus the log-likelihood, or half the squared errors.</summary>
     public double MeasureLoss(PatientTable rows, double[] weights) =>
         _weights.Likelihood.Differentiate(_weights.Tabulate(rows), _weights.ToPoint(weights)).Loss;
 
-    /// <summary>Minus the log-likelihood of a loss over all these rows, up to a constant. The rows of one patient
-    /// count as one observation together.</summary>
+    /// <summary>Converts a loss over all these rows to a negative log-likelihood, up to a constant. The rows of a
+    /// patient count as a single observation.</summary>
     /// <inheritdoc cref="Adapt" path="/param"/>
     public double ToNats(double loss, int[] patients)
     {
@@ -83,7 +83,8 @@ internal sealed class HeadFit(ModelPlan head)
         return loss * count / patients.Length;
     }
 
-    private FittedHead Average(PatientTable rows, int[] patients, Func<PatientTable, double[][]> fitCandidates)
+    private FittedHead AverageCandidates(
+        PatientTable rows, int[] patients, Func<PatientTable, double[][]> fitCandidates)
     {
         var design = _weights.Tabulate(rows);
         var candidates = fitCandidates(design);
@@ -97,14 +98,15 @@ internal sealed class HeadFit(ModelPlan head)
 
         // A patient far from all others can make a loss overflow.
         var nats = Array.ConvertAll(losses, loss => double.MinNumber(ToNats(loss, patients), double.MaxValue));
-        var shares = Array.ConvertAll(nats, own => Math.Exp((nats.Min() - own) / Temperature));
-        var recalibrations = shares.AsSpan(..^HeadPenalties.Length);
+        var candidateWeights = Array.ConvertAll(nats, loss => Math.Exp((nats.Min() - loss) / Temperature));
+        var recalibrations = candidateWeights.AsSpan(..^HeadPenalties.Length);
         TensorPrimitives.Multiply(recalibrations, RecalibrationPrior, recalibrations);
-        TensorPrimitives.Divide(shares, shares.Sum(), shares);
+        TensorPrimitives.Divide(candidateWeights, candidateWeights.Sum(), candidateWeights);
         var mean = new double[candidates[0].Length];
-        foreach (var (point, share) in candidates.Zip(shares))
-            TensorPrimitives.MultiplyAdd(point, share, mean, mean);
-        return new FittedHead(_weights.ToWeights(mean, isPenalised: true), shares[^HeadPenalties.Length..].Sum());
+        foreach (var (point, weight) in candidates.Zip(candidateWeights))
+            TensorPrimitives.MultiplyAdd(point, weight, mean, mean);
+        return new FittedHead(
+            _weights.ToWeights(mean, isPenalised: true), candidateWeights[^HeadPenalties.Length..].Sum());
     }
 
     private double[] Recalibrate(PatientTable design, double[] point)
@@ -118,31 +120,32 @@ internal sealed class HeadFit(ModelPlan head)
             for (var k = 0; k < Blocks; k++)
                 values[row * columns + Intercepts + k] = design.Score(row, blocks[k]);
         }
-        var scores = new PatientTable([.. Enumerable.Repeat("score", columns)], values, design.Outcomes);
+        var linearPredictors = new PatientTable([.. Enumerable.Repeat("score", columns)], values, design.Outcomes);
 
-        var unchanged = new double[Blocks * columns];
+        var identity = new double[Blocks * columns];
         for (var k = 0; k < Blocks; k++)
-            unchanged[k * columns + Intercepts + k] = 1;
-        var centred = MeasureColumns(scores) with { Scales = ColumnScales.Keep(columns).Scales };
+            identity[k * columns + Intercepts + k] = 1;
+        var centred = ComputeColumnScales(linearPredictors) with { Scales = ColumnScales.Keep(columns).Scales };
         // Squared errors have the unit of the outcome, so the penalty needs it too.
-        var unit = head.Outcome == OutcomeKind.Real ? MeasureVariance(design.Labels.ToArray()) : 1;
-        var fitted = Fit(scores, centred, unchanged, SlopePenalty * unit);
+        var unit = head.Outcome == OutcomeKind.Real ? ComputeVariance(design.Labels.ToArray()) : 1;
+        var fitted = Fit(linearPredictors, centred, identity, SlopePenalty * unit);
 
         var result = new double[point.Length];
-        foreach (var (k, line) in fitted.Chunk(columns).Index())
+        foreach (var (k, coefficients) in fitted.Chunk(columns).Index())
         {
-            var into = result.AsSpan(k * design.Features, design.Features);
-            line.AsSpan(0, Intercepts).CopyTo(into);
+            var block = result.AsSpan(k * design.Features, design.Features);
+            coefficients.AsSpan(0, Intercepts).CopyTo(block);
             for (var other = 0; other < Blocks; other++)
-                TensorPrimitives.MultiplyAdd(blocks[other], line[Intercepts + other], into, into);
+                TensorPrimitives.MultiplyAdd(blocks[other], coefficients[Intercepts + other], block, block);
         }
         return result;
     }
 
-    private double[][] AddHeads(PatientTable design, double[] start)
+    private double[][] FitCorrectedHeads(PatientTable design, double[] start)
     {
-        var standard = MeasureColumns(design);
-        return Array.ConvertAll(HeadPenalties, penalty => Fit(design, standard, start, penalty * head.Features.Length));
+        var standardisation = ComputeColumnScales(design);
+        return Array.ConvertAll(
+            HeadPenalties, penalty => Fit(design, standardisation, start, penalty * head.Features.Length));
     }
 
     // The penalty is on the change of the scaled columns' parameters. The start and the result are not scaled.
@@ -191,7 +194,7 @@ internal sealed class HeadFit(ModelPlan head)
     ];
 
     // A column with two values gets their distance as its scale. A rare value would otherwise have almost no penalty.
-    private ColumnScales MeasureColumns(PatientTable design)
+    private ColumnScales ComputeColumnScales(PatientTable design)
     {
         var scales = ColumnScales.Keep(design.Features);
         var values = new double[design.Rows];
@@ -205,12 +208,12 @@ internal sealed class HeadFit(ModelPlan head)
             if (min == max)
                 continue;
             var hasTwoValues = Array.TrueForAll(values, value => value == min || value == max);
-            scales.Scales[column] = hasTwoValues ? max - min : Math.Sqrt(MeasureVariance(values));
+            scales.Scales[column] = hasTwoValues ? max - min : Math.Sqrt(ComputeVariance(values));
         }
         return scales;
     }
 
-    private static double MeasureVariance(double[] values)
+    private static double ComputeVariance(double[] values)
     {
         var mean = values.Average();
         return values.Average(value => (value - mean) * (value - mean));

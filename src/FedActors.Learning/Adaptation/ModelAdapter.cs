@@ -16,9 +16,10 @@ namespace FedActors.Learning.Adaptation;
 /// helps. Each fold repeats the whole fit, with its scales and its choice of penalties.</summary>
 public sealed class ModelAdapter
 {
-    private const int MinPatients = 20, FewOfOneOutcome = 10;
+    private const int MinPatients = 20, MinPatientsPerOutcome = 10;
 
-    // A later model must make the patients' outcomes e² = 7 times as likely. A smaller gain is often chance.
+    // In nats. A more local model is recommended only if it makes the outcomes e² ≈ 7 times as likely, because a
+    // smaller gain is often chance.
     private const double MinGain = 2;
 
     // In nats: the loss of a probability of 1 in 1,000. One mistyped value must not decide the recommendation.
@@ -28,22 +29,22 @@ public sealed class ModelAdapter
     private readonly LocalPatients _patients;
     private readonly ModelHead _head;
     private readonly PatientTable _features;
-    private readonly ModelPlan _ownPlan;
-    private readonly PatientTable _ownInputs;
+    private readonly ModelPlan _localPlan;
+    private readonly PatientTable _localInputs;
 
     private ModelAdapter(TrainedModel model, LocalPatients patients)
     {
         _model = model;
         _patients = patients;
         _head = new ModelHead(model);
-        _ownInputs = patients.Tabulate(model.Design);
-        _features = _head.Tabulate(_ownInputs);
-        _ownPlan = ModelPlan.PlanRegression(model.Design) with { Encoders = model.Model.Encoders };
+        _localInputs = patients.Tabulate(model.Design);
+        _features = _head.Tabulate(_localInputs);
+        _localPlan = ModelPlan.PlanRegression(model.Design) with { Encoders = model.Model.Encoders };
     }
 
     private Outcomes Truth => _features.Outcomes;
 
-    private double ShareOfPositives => (double)_features.Positives / _features.Rows;
+    private double Prevalence => (double)_features.Positives / _features.Rows;
 
     /// <summary>The same model and table always give the same result.</summary>
     /// <param name="model">A model of FedActors.</param>
@@ -57,14 +58,16 @@ public sealed class ModelAdapter
                 model.Job, "Name a training, or a gaussian, binomial, multinomial or Cox regression."));
         var patients = new LocalPatients(model.Design, table);
         if (patients.Count < MinPatients)
-            throw Refuse($"Only {patients.Count} patients have the outcome and all inputs that the model needs.");
+            throw CreateTooFewPatientsFault(
+                $"Only {patients.Count} patients have the outcome and all inputs that the model needs.");
         var adapter = new ModelAdapter(model, patients);
         if (adapter.HasOneOutcome())
-            throw Refuse($"All patients have the same value in '{model.Design.Target.Name}'.");
+            throw CreateTooFewPatientsFault($"All patients have the same value in '{model.Design.Target.Name}'.");
         return adapter.Run();
     }
 
-    private static FaultException Refuse(string what) => new(new Fault(AdaptationFaults.TooFewToAdapt, what,
+    private static FaultException CreateTooFewPatientsFault(string what) =>
+        new(new Fault(AdaptationFaults.TooFewToAdapt, what,
         LocalPatients.Where, $"Give at least {MinPatients} patients whose outcomes differ."));
 
     private bool HasOneOutcome() => Truth.Kind == OutcomeKind.Survival
@@ -76,83 +79,84 @@ public sealed class ModelAdapter
         var folds = Folds.Deal(Truth, _patients.PatientOfRow);
         var federated = CrossValidate(folds, _head.Plan, _features, (_, _) => _head.Weights);
         var adapted = CrossValidate(folds, _head.Plan, _features, (rows, ids) => FitHead(rows, ids).Weights);
-        var own = CrossValidate(folds, _ownPlan, _ownInputs, FitOwn);
+        var local = CrossValidate(folds, _localPlan, _localInputs, FitLocalModel);
 
         var head = FitHead(_features, _patients.PatientOfRow);
-        var adaptedModel = Finish("adapted", _model.Model, _head.Replace(head.Weights));
-        var ownModel = Finish("own", _ownPlan, FitOwn(_ownInputs, _patients.PatientOfRow));
+        var adaptedModel = CreateModel("adapted", _model.Model, _head.Replace(head.Weights));
+        var localModel = CreateModel("own", _localPlan, FitLocalModel(_localInputs, _patients.PatientOfRow));
         var summary = new AdaptationSummary(
             _model.Job, _model.Sha256, _patients.Count, folds.Length,
             Evaluate(federated, _model.Threshold ?? ChooseThreshold()),
-            Evaluate(own, ChooseThreshold()),
+            Evaluate(local, ChooseThreshold()),
             Evaluate(adapted, ChooseThreshold()),
-            Recommend(federated.Nats, adapted.Nats, own.Nats), head.OwnShare, [.. ListNotes()]);
+            Recommend(federated.Nats, adapted.Nats, local.Nats), head.OwnShare, [.. ListNotes()]);
         var warning = $"{AdaptationSummary.HoldsPatients} {_model.Warning}".TrimEnd();
-        return new AdaptedModel(adaptedModel with { Warning = warning }, ownModel, summary);
+        return new AdaptedModel(adaptedModel with { Warning = warning }, localModel, summary);
     }
 
     private FittedHead FitHead(PatientTable rows, int[] patients) =>
         new HeadFit(_head.Plan).Adapt(rows, patients, _head.Weights);
 
-    private double[] FitOwn(PatientTable rows, int[] patients) =>
-        new HeadFit(_ownPlan).FitAlone(rows, patients).Weights;
+    private double[] FitLocalModel(PatientTable rows, int[] patients) =>
+        new HeadFit(_localPlan).FitAlone(rows, patients).Weights;
 
-    private Validated CrossValidate(
+    private CrossValidation CrossValidate(
         Fold[] folds, ModelPlan plan, PatientTable rows, Func<PatientTable, int[], double[]> fit)
     {
         var regression = ModelCatalog.Create(plan);
-        var measure = new HeadFit(plan);
+        var headFit = new HeadFit(plan);
         var outputs = plan.Layout.Outputs;
-        var answers = new double[rows.Rows * outputs];
+        var outOfFold = new double[rows.Rows * outputs];
         var losses = new double[folds.Length];
         var fitted = folds.AsParallel().AsOrdered().Select(fold =>
             fit(rows.Select(fold.Train), Array.ConvertAll(fold.Train, row => _patients.PatientOfRow[row])));
         foreach (var (at, weights) in fitted.Index())
         {
             var fold = folds[at];
-            losses[at] = measure.MeasureLoss(rows.Select(fold.Test), weights);
-            var all = regression.Predict(weights, rows).Answers.ToArray();
+            losses[at] = headFit.MeasureLoss(rows.Select(fold.Test), weights);
+            var foldPredictions = regression.Predict(weights, rows).Answers.ToArray();
             // A relative hazard has no intercept. The folds need a common zero before their patients are compared.
-            var zero = Truth.Kind == OutcomeKind.Survival ? all.Average() : 0;
+            var meanLogHazard = Truth.Kind == OutcomeKind.Survival ? foldPredictions.Average() : 0;
             foreach (var index in fold.Test.SelectMany(row => Enumerable.Range(row * outputs, outputs)))
-                answers[index] = all[index] - zero;
+                outOfFold[index] = foldPredictions[index] - meanLogHazard;
         }
-        var loss = Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? SumLimitedLosses(answers) : losses.Sum();
-        return new Validated(answers, measure.ToNats(loss, _patients.PatientOfRow));
+        var loss = Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? SumClippedLosses(outOfFold) : losses.Sum();
+        return new CrossValidation(outOfFold, headFit.ToNats(loss, _patients.PatientOfRow));
     }
 
-    private double SumLimitedLosses(double[] probabilities)
+    private double SumClippedLosses(double[] probabilities)
     {
         var predictions = new Predictions(probabilities, Truth);
         return Enumerable.Range(0, Truth.Rows).Sum(row => Math.Min(MaxLoss, predictions.MeasureLoss(row)));
     }
 
-    private EvaluatedMetrics Evaluate(Validated model, double threshold)
+    private EvaluatedMetrics Evaluate(CrossValidation model, double threshold)
     {
         var predictions = new Predictions(model.Answers, Truth) { Patients = _patients.PatientOfRow };
         var metrics = Evaluator.Estimate(predictions, threshold);
         if (Truth.Kind != OutcomeKind.Binary)
             return metrics;
-        return metrics with { PredictedRisk = model.Answers.Average(), ObservedRisk = ShareOfPositives };
+        return metrics with { PredictedRisk = model.Answers.Average(), ObservedRisk = Prevalence };
     }
 
-    private static RecommendedModel Recommend(double federated, double adapted, double own)
+    private static RecommendedModel Recommend(double federated, double adapted, double local)
     {
-        var enough = double.MinNumber(federated, double.MinNumber(adapted, own)) + MinGain;
-        if (federated <= enough)
+        var lossThreshold = double.MinNumber(federated, double.MinNumber(adapted, local)) + MinGain;
+        if (federated <= lossThreshold)
             return RecommendedModel.Federated;
-        return adapted <= enough ? RecommendedModel.Adapted : RecommendedModel.Own;
+        return adapted <= lossThreshold ? RecommendedModel.Adapted : RecommendedModel.Own;
     }
 
-    // A threshold that followed the federation's share of positives now follows the hospital's. Any other one stays.
+    // Uses the hospital's prevalence if the federated threshold was the federation's prevalence. Keeps any other
+    // threshold.
     private double ChooseThreshold()
     {
         if (_model.Threshold is { } chosen && chosen != _model.Design.Target.Share)
             return chosen;
-        return Metric.ChooseThreshold(ShareOfPositives);
+        return Metric.ChooseThreshold(Prevalence);
     }
 
-    private TrainedModel Finish(string name, ModelPlan plan, double[] parameters)
+    private TrainedModel CreateModel(string name, ModelPlan plan, double[] parameters)
     {
         var weights = GlobalModel.Of(parameters, element: plan.Element);
         plan = plan with { Baseline = EstimateBaseline(plan, parameters) };
@@ -173,9 +177,10 @@ public sealed class ModelAdapter
         if (_model.Baseline is not { Times: var times })
             return null;
         var rows = _patients.Tabulate(plan.Design);
-        double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, weights))];
-        var centre = scores.Average();
-        return BaselineSums.Compute(rows, Array.ConvertAll(scores, score => score - centre), times, isBreslow: false)
+        double[] linearPredictors = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, weights))];
+        var centre = linearPredictors.Average();
+        return BaselineSums.Compute(rows,
+            Array.ConvertAll(linearPredictors, linearPredictor => linearPredictor - centre), times, isBreslow: false)
             .Estimate(times, centre, new SmallCounts(1));
     }
 
@@ -187,7 +192,7 @@ public sealed class ModelAdapter
         {
             var rows = Enumerable.Range(0, Truth.Rows).Where(row => Truth.Labels[row] == label);
             var count = rows.Select(row => _patients.PatientOfRow[row]).Distinct().Count();
-            if (count < FewOfOneOutcome)
+            if (count < MinPatientsPerOutcome)
                 yield return $"Patients with {name}: only {count}. So the comparison and the recommendation are "
                     + "largely chance, and the fitted risks are uncertain. Add patients.";
         }
@@ -209,7 +214,7 @@ public sealed class ModelAdapter
         };
     }
 
-    /// <param name="Answers">For each row, from the fold that tests it.</param>
+    /// <param name="Answers">The out-of-fold prediction of each row.</param>
     /// <param name="Nats">See <see cref="HeadFit.ToNats"/>.</param>
-    private sealed record Validated(double[] Answers, double Nats);
+    private sealed record CrossValidation(double[] Answers, double Nats);
 }

@@ -11,14 +11,14 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Evaluation;
 
-/// <summary>Counts the patients who train, with noise. dp-auto takes the length of its steps from the count.
-/// <see cref="HeldOutCountStage"/> must come first.</summary>
+/// <summary>Counts the training patients with differential privacy. dp-auto derives its step size from the count.
+/// <see cref="HeldOutCountStage"/> must run first.</summary>
 internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
 {
     internal const string Sum = "counts of patients, with noise";
 
-    // A count is believed if it is this many times as large as its noise.
-    private const double Clear = 4;
+    // A count is used only if it exceeds this many standard deviations of its noise.
+    private const double MinSignalToNoise = 4;
 
     // A network's job stops if it has lost more than this share of its patients, by this many standard deviations.
     private const double MaxLostShare = 0.2;
@@ -29,7 +29,7 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
 
     public AnalysisLimits Limits => field ??= job.Budget!.Disclose(Sum, rounds: 1, Parts);
 
-    // Only dp-auto tells of missing values.
+    // Only dp-auto reports missing values.
     private bool CountsMissing => job.IsDpAuto && !job.Model.Design.Columns.IsEmpty;
 
     private ImmutableArray<string> Files => job.Model.Design.Files;
@@ -50,37 +50,39 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
     {
         var unbiased = Cells.Sum(cell => sum.Totals[cell]);
         if (job.Model.IsNetwork)
-            RequireMax(
+            RequireFewLostPatients(
                 unbiased, DroppedPatients.Read(state, HeldOutTestDecision.ChooseTraining(job, state)), sum.Noise);
-        var training = sum.Totals[CompleteAt] + Believe(MissingAt) + Believe(LostFilesAt);
+        var training = sum.Totals[CompleteAt] + GetIfSignificant(MissingAt) + GetIfSignificant(LostFilesAt);
         return state.With(new NoisyCounts(training, sum.Noise, sum.Noise * Math.Sqrt(Parts), sum.Decoded.TotalWeight)
         {
-            WithMissing = Believe(MissingAt),
-            WithLostFiles = Believe(LostFilesAt),
+            WithMissing = GetIfSignificant(MissingAt),
+            WithLostFiles = GetIfSignificant(LostFilesAt),
             Unbiased = unbiased,
         });
 
         // Most patients are complete. The other counts would only add their noise.
-        double Believe(int cell) => Cells.Contains(cell) && sum.Totals[cell] > Clear * sum.Noise ? sum.Totals[cell] : 0;
+        double GetIfSignificant(int cell) =>
+            Cells.Contains(cell) && sum.Totals[cell] > MinSignalToNoise * sum.Noise ? sum.Totals[cell] : 0;
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         if (state.Find<NoisyCounts>() is not { } counts)
             return result;
-        var min = Math.Max(job.Job.MinimumCount, Clear * counts.Noise);
+        var min = Math.Max(job.Job.MinimumCount, MinSignalToNoise * counts.Noise);
         var holdsOut = job.Evaluation.HeldOut > 0
             && HeldOutTestDecision.ChooseTraining(job, state) == PatientSets.Training;
-        var heldOut = holdsOut ? Show(state.Find<HeldOutCounts>()?.Total ?? double.NaN) : 0;
+        var heldOut = holdsOut ? RoundOrSuppress(state.Find<HeldOutCounts>()?.Total ?? double.NaN) : 0;
         var patients = new PatientCounts(
-            Total: PublishedCount.Hidden, Show(counts.Unbiased), PublishedCount.Unrounded(heldOut), Events: null, []);
+            Total: PublishedCount.Hidden, RoundOrSuppress(counts.Unbiased), PublishedCount.Unrounded(heldOut),
+            Events: null, []);
         if (counts.WithLostFiles > 0)
             result = result.Warn(AnalysisFaults.RowsLeftOut, $"About {counts.WithLostFiles:#,0} patients trained "
                 + "without some of their rows, because a file is missing or unreadable.", Files);
         var noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells.Length));
         return result with { Patients = patients with { Noise = noise } };
 
-        double Show(double count) => count < min ? double.NaN : Math.Round(count);
+        double RoundOrSuppress(double count) => count < min ? double.NaN : Math.Round(count);
     }
 
     private IEnumerable<int> ListCells()
@@ -92,12 +94,12 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
             yield return LostFilesAt;
     }
 
-    private void RequireMax(double used, double lost, double noise)
+    private void RequireFewLostPatients(double used, double lost, double noise)
     {
         const double KeptShare = 1 - MaxLostShare;
         var excess = KeptShare * lost - MaxLostShare * used;
-        var error = noise * Math.Sqrt(KeptShare * KeptShare + Cells.Length * MaxLostShare * MaxLostShare);
-        if (excess > CriticalValue * error)
+        var standardError = noise * Math.Sqrt(KeptShare * KeptShare + Cells.Length * MaxLostShare * MaxLostShare);
+        if (excess > CriticalValue * standardError)
             throw new FaultException(new Fault(NetworkFaults.TooManyLost,
                 $"About {lost:#,0} of {lost + Math.Max(0, used):#,0} selected patients have no readable file, or no "
                 + "outcome. The job has stopped before its first step of training.", "job.inputs",
@@ -105,7 +107,8 @@ internal sealed class NoisyCountStage(TrainingJob job) : IAnalysis
                 + "job.where. Then submit the job under another name."));
     }
 
-    // Here, a row without a file is no stand-in. Its last values say which files it has.
+    // Unlike other queries, this query keeps rows that lack a file. The last values of a row indicate which files it
+    // has.
     private ModelQuestion CreateQuestion(AnalysisState state)
     {
         var query = new CountQuery(CountsMissing, Files.Length);

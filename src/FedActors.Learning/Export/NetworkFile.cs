@@ -26,7 +26,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
 {
     private const int Format = 1;
 
-    private static readonly JsonSerializerOptions Strict = new()
+    private static readonly JsonSerializerOptions StrictJson = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         AllowDuplicateProperties = false,
@@ -41,7 +41,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
     {
         var header = Safetensors.ReadHeader(file);
         var metadata = ReadMetadata(header.Texts);
-        var graph = new byte[MeasureGraph(header, metadata)];
+        var graph = new byte[GetGraphLength(header, metadata)];
         var weights = new byte[file.Length - graph.Length];
         file.Position = 0;
         file.ReadExactly(graph);
@@ -57,9 +57,9 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
         try
         {
             using var file = File.OpenRead(path);
-            var header = Safetensors.ReadHeader(file, mayBeCut: true);
+            var header = Safetensors.ReadHeader(file, allowsTruncation: true);
             var metadata = ReadMetadata(header.Texts);
-            return MeasureGraph(header, metadata) == file.Length ? Describe(header, metadata, sha256) : null;
+            return GetGraphLength(header, metadata) == file.Length ? Describe(header, metadata, sha256) : null;
         }
         catch (FormatException)
         {
@@ -69,16 +69,16 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
 
     /// <summary>FA-4150 unless a job's model is that of its file. An officer reads the fault, so it quotes nothing of
     /// the file.</summary>
-    public static Fault? Check(NetworkOutline? found, ModelMetadata model)
+    public static Fault? Check(NetworkOutline? outline, ModelMetadata model)
     {
-        var hasTensors = found?.Layout.Lines.SequenceEqual(model.Layout.Lines) == true;
-        if (hasTensors && SettingsJson.Write(found!.Description) == SettingsJson.Write(model.Network!))
+        var hasTensors = outline?.Layout.Lines.SequenceEqual(model.Layout.Lines) == true;
+        if (hasTensors && SettingsJson.Write(outline!.Description) == SettingsJson.Write(model.Network!))
             return null;
         return new Fault(NetworkFaults.NetworkUnfit, "The job's description of its network does not fit its file.",
             "job.model.file", "Export and submit the network with the version of FedActors that the hospitals have.");
     }
 
-    private static long MeasureGraph(Safetensors.Header header, Metadata metadata)
+    private static long GetGraphLength(Safetensors.Header header, Metadata metadata)
     {
         var trained = header.Tensors.TakeLast(metadata.Trained.Length).ToList();
         var names = trained.Where(tensor => tensor.Type == "F32").Select(tensor => tensor.Name);
@@ -98,11 +98,12 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
         return new NetworkOutline(description, Safetensors.LineUp(trained, ElementType.Float32));
     }
 
-    private static Metadata ReadMetadata(JsonElement texts)
+    private static Metadata ReadMetadata(JsonElement metadataJson)
     {
         try
         {
-            var metadata = JsonSerializer.Deserialize<Metadata>(texts.GetProperty("network").GetString() ?? "", Strict);
+            var metadata =
+                JsonSerializer.Deserialize<Metadata>(metadataJson.GetProperty("network").GetString() ?? "", StrictJson);
             return metadata?.Format == Format ? metadata : throw new JsonException();
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)

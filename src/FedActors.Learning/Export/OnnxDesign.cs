@@ -8,44 +8,68 @@ namespace FedActors.Learning.Export;
 internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
 {
     private readonly DesignMatrix _matrix = design.Matrix;
-    private readonly OnnxExpressions _values = new(graph, design.Matrix.Asked.Binder, design.Variables);
+    private readonly OnnxExpressions _expressions = new(graph, design.Matrix.Asked.Binder, design.Variables);
 
-    /// <summary>The filled and scaled features, [patients, features]. A row without a prediction is NaN.</summary>
+    /// <summary>Adds the imputed and standardised features, [patients, features]. A row that cannot be predicted is
+    /// NaN.</summary>
     public string AddFeatures()
     {
-        var columns = graph.Join([.. _matrix.Design.Columns.Select(
-            column => column.Factors.Select(AddFactor).Aggregate((one, other) => graph.Add("Mul", one, other)))]);
-        if (design.FillsMissing)
-            columns = graph.Add("Where", graph.Add("IsNaN", columns), AddRow(feature => feature.Fill), columns);
-        else
-            columns = _matrix.Asked.Variables.Where(one => one.HasLevels).Select(AddKnown)
-                .Aggregate(columns, _values.KeepMissing);
-        return graph.Add("Div", graph.Add("Sub", columns, AddRow(one => one.Centre)), AddRow(one => one.Scale));
+        var columns = graph.Join([.. _matrix.Design.Columns.Select(AddColumn)]);
+        var complete = design.FillsMissing ? ImputeMissing(columns) : MaskUnknownLevels(columns);
+        var centred = graph.Add("Sub", complete, AddFeatureConstants(feature => feature.Centre));
+        return graph.Add("Div", centred, AddFeatureConstants(feature => feature.Scale));
     }
 
-    private string AddRow(Func<Feature, double> read) =>
+    // A column of the design matrix is the product of its factors.
+    private string AddColumn(DesignColumn column)
+    {
+        var product = AddFactor(column.Factors[0]);
+        foreach (var factor in column.Factors.Skip(1))
+            product = graph.Add("Mul", product, AddFactor(factor));
+        return product;
+    }
+
+    private string ImputeMissing(string columns) =>
+        graph.Add("Where", graph.Add("IsNaN", columns), AddFeatureConstants(feature => feature.Fill), columns);
+
+    // Sets a patient's whole row to NaN if a category is missing, or has a level that the model was not trained on.
+    private string MaskUnknownLevels(string columns)
+    {
+        foreach (var category in _matrix.Asked.Variables.Where(variable => variable.HasLevels))
+            columns = _expressions.KeepMissing(columns, AddLevelIndex(category));
+        return columns;
+    }
+
+    // Adds a constant of the shape [1, features], which ONNX broadcasts to all patients.
+    private string AddFeatureConstants(Func<Feature, double> read) =>
         graph.Constant([.. design.Features.Select(read)], 1, design.Features.Length);
 
     private string AddFactor(DesignFactor factor)
     {
         var variable = factor.Variable;
-        // A model without terms has no column that could give the number of patients. It answers once.
+        // A model without terms has no input that gives the number of patients, so it returns a single prediction.
         if (variable.Value.Columns.IsEmpty)
             return graph.Constant([variable.Value.Range.Low], 1, 1);
+        // In a design that imputes, every term is a plain column, except for the generated indicators is.na(input).
         if (design.FillsMissing && variable.Value.Column is null)
-        {
-            var input = _matrix.Asked.Variables.First(one => DesignMatrix.NameMarker(one) == variable.Name);
-            return graph.ToDouble(graph.Add("IsNaN", input.HasLevels ? AddKnown(input) : AddValue(input)));
-        }
+            return AddMissingIndicator(variable);
         if (variable.Spline is { } spline)
-            return _values.AddSpline(AddValue(variable), spline, factor.Index);
-        return variable.HasLevels ? _values.AddIsEqual(AddValue(variable), factor.Index) : AddValue(variable);
+            return _expressions.AddSpline(AddValue(variable), spline, factor.Index);
+        return variable.HasLevels ? _expressions.AddIsEqual(AddValue(variable), factor.Index) : AddValue(variable);
     }
 
-    private string AddValue(Variable variable) => _values.AddTerm(
+    // 1 where the indicator's input is missing or has an unknown level, else 0.
+    private string AddMissingIndicator(Variable indicator)
+    {
+        var input = _matrix.Asked.Variables.First(variable => DesignMatrix.NameMarker(variable) == indicator.Name);
+        var value = input.HasLevels ? AddLevelIndex(input) : AddValue(input);
+        return graph.ToDouble(graph.Add("IsNaN", value));
+    }
+
+    private string AddValue(Variable variable) => _expressions.AddTerm(
         design.FillsMissing ? Syntax.Name(variable.Value.Column!.Name) : ExpressionText.Parse(variable.Name));
 
-    // NaN unless the model knows the level.
-    private string AddKnown(Variable category) =>
-        _values.AddPlace(AddValue(category), _matrix.ListLevels(category).Select(double (level) => level));
+    // The index of a patient's level among the levels that the model was trained on; NaN for any other level.
+    private string AddLevelIndex(Variable category) =>
+        _expressions.AddPlace(AddValue(category), _matrix.ListLevels(category).Select(double (level) => level));
 }

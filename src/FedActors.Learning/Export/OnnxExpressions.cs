@@ -24,7 +24,7 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         ["plogis"] = "Sigmoid",
     };
 
-    private readonly Dictionary<string, string> _added = [];
+    private readonly Dictionary<string, string> _tensorNames = [];
 
     private string Missing => graph.Constant(double.NaN);
 
@@ -41,20 +41,24 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         syntax = syntax with { Label = "" };
         if (syntax.IsName && binder.Dictionary.Find(syntax.Token.Text) is { } declared)
             syntax = Syntax.Name(declared.Name);
-        if (!_added.TryGetValue($"{syntax}", out var name))
-            _added[$"{syntax}"] = name = syntax.IsCall ? AddCall(syntax) : AddLeaf(syntax);
+        if (!_tensorNames.TryGetValue($"{syntax}", out var name))
+            _tensorNames[$"{syntax}"] = name = syntax.IsCall ? AddCall(syntax) : AddLeaf(syntax);
         return name;
     }
 
     /// <summary>1 where a value equals a number, and else 0.</summary>
     public string AddIsEqual(string value, double number) => graph.ToDouble(Apply("Equal", value, number));
 
-    /// <summary>The place of a value among some numbers; NaN if it has none.</summary>
-    public string AddPlace(string value, IEnumerable<double> numbers) => numbers.Index().Aggregate(
-        KeepMissing(Missing, value),
-        (other, one) => graph.Add("Where", Apply("Equal", value, one.Item), graph.Constant(one.Index), other));
+    /// <summary>The index of a value among some numbers; NaN if it equals none of them.</summary>
+    public string AddPlace(string value, IEnumerable<double> numbers)
+    {
+        var result = KeepMissing(Missing, value);
+        foreach (var (index, number) in numbers.Index())
+            result = graph.Add("Where", Apply("Equal", value, number), graph.Constant(index), result);
+        return result;
+    }
 
-    /// <summary>A result that is NaN wherever a value is not finite.</summary>
+    /// <summary>Returns the result, or NaN wherever the value is not finite: it adds value - value.</summary>
     public string KeepMissing(string result, string value) => graph.Add("Add", result, graph.Add("Sub", value, value));
 
     /// <summary>One column of a spline: a cubic between two knots, and a straight line beyond the ends.</summary>
@@ -94,14 +98,24 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
             return graph.Constant(binder.Bind(leaf).Range.Low);
         if (variables.FirstOrDefault(variable => variable.HasName(column.Name)) is { } definition)
             return Add(ExpressionText.Parse(definition.Is));
-        if (column.Type != ColumnType.Category)
-            return column.Missing.Select(Column.NumberOf).Where(double.IsFinite).Aggregate(
-                graph.Input(column.Name, OnnxGraph.Doubles),
-                (value, code) => graph.Add("Where", Apply("Equal", value, code), Missing, value));
+        return column.Type == ColumnType.Category ? AddCategoryInput(column) : AddNumberInput(column);
+    }
 
-        var words = graph.HasWord(graph.Input(column.Name, OnnxGraph.Strings), column.Values);
+    // Replaces the column's missing-value codes, such as 999, with NaN.
+    private string AddNumberInput(DeclaredColumn column)
+    {
+        var value = graph.Input(column.Name, OnnxGraph.Doubles);
+        foreach (var code in column.Missing.Select(Column.NumberOf).Where(double.IsFinite))
+            value = graph.Add("Where", Apply("Equal", value, code), Missing, value);
+        return value;
+    }
+
+    // Multiplies the one-hot encoding by 1, 2, 3, ..., so that an undeclared value gives 0, which becomes NaN.
+    private string AddCategoryInput(DeclaredColumn column)
+    {
+        var oneHot = graph.HasWord(graph.Input(column.Name, OnnxGraph.Strings), column.Values);
         double[] numbers = [.. column.Values.Select((_, level) => level + 1.0)];
-        var number = graph.Add("MatMul", words, graph.Constant(numbers, numbers.Length, 1));
+        var number = graph.Add("MatMul", oneHot, graph.Constant(numbers, numbers.Length, 1));
         return graph.Add("Where", Apply("Equal", number, 0), Missing, Apply("Sub", number, 1));
     }
 
@@ -130,19 +144,26 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
             ("log2", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(2)),
             ("log10", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(10)),
             ("qlogis", [var p]) => graph.Add("Log", graph.Add("Div", p, graph.Add("Sub", graph.Constant(1), p))),
-            ("pmin", _) => parts.Aggregate(graph.Add("Min", parts), KeepNaN),
-            ("pmax", _) => parts.Aggregate(graph.Add("Max", parts), KeepNaN),
+            ("pmin", _) => AddExtreme("Min", parts),
+            ("pmax", _) => AddExtreme("Max", parts),
             var (function, _) => graph.Add(Arithmetic[function], parts),
         };
+    }
 
-        string KeepNaN(string result, string part) => graph.Add("Where", graph.Add("IsNaN", part), Missing, result);
+    // As in R, the minimum or maximum is NaN if any operand is.
+    private string AddExtreme(string operation, string[] operands)
+    {
+        var result = graph.Add(operation, operands);
+        foreach (var operand in operands)
+            result = graph.Add("Where", graph.Add("IsNaN", operand), Missing, result);
+        return result;
     }
 
     private string AddPower(string number, string exponent)
     {
         var ofPositive = graph.Add("Pow", graph.Add("Abs", number), exponent);
-        var isWhole = Apply("Equal", graph.Add("Sub", exponent, graph.Add("Round", exponent)), 0);
-        var ofNegative = graph.Add("Where", isWhole, graph.Add("Pow", number, exponent), Missing);
+        var isInteger = Apply("Equal", graph.Add("Sub", exponent, graph.Add("Round", exponent)), 0);
+        var ofNegative = graph.Add("Where", isInteger, graph.Add("Pow", number, exponent), Missing);
         return graph.Add("Where", Apply("Less", number, 0), ofNegative, ofPositive);
     }
 
@@ -157,7 +178,8 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         return KeepMissing(graph.Add("Where", [Apply("Equal", condition, 1), .. branches]), condition);
     }
 
-    // One side with the decisive value decides, even if the other side is missing.
+    // Three-valued logic: an operand with the decisive value (0 for and, 1 for or) decides, even if the other is
+    // missing.
     private string AddLogic(string left, string right, double decisive)
     {
         var isDecided = graph.Add("Or", Apply("Equal", left, decisive), Apply("Equal", right, decisive));

@@ -19,10 +19,10 @@ namespace FedActors.Learning.Export;
 public static class Safetensors
 {
     private const int MaxHeaderLength = 1 << 24;
-    private const string Metadata = "__metadata__";
-    private const string Offsets = "data_offsets";
+    private const string MetadataKey = "__metadata__";
+    private const string OffsetsKey = "data_offsets";
 
-    private static readonly Dictionary<string, int> Sizes = new()
+    private static readonly Dictionary<string, int> BytesPerElement = new()
     {
         ["F64"] = 8,
         ["F32"] = 4,
@@ -60,15 +60,16 @@ public static class Safetensors
     {
         var size = layout.Element.Size();
         var header = new JsonObject();
-        var texts = new JsonObject([.. metadata.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value))]);
-        if (texts.Count > 0)
-            header[Metadata] = texts;
+        var metadataJson =
+            new JsonObject([.. metadata.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value))]);
+        if (metadataJson.Count > 0)
+            header[MetadataKey] = metadataJson;
         foreach (var tensor in layout.Tensors)
             header[tensor.Name] = new JsonObject
             {
                 ["dtype"] = TypeOf(layout.Element),
                 ["shape"] = new JsonArray([.. tensor.Shape.Select(length => JsonValue.Create(length))]),
-                [Offsets] = new JsonArray(size * tensor.Offset, size * (tensor.Offset + tensor.Length)),
+                [OffsetsKey] = new JsonArray(size * tensor.Offset, size * (tensor.Offset + tensor.Length)),
             };
         var text = JsonSerializer.SerializeToUtf8Bytes(header);
         // The numbers begin at a multiple of 8, so that other programs can map them.
@@ -139,10 +140,10 @@ public static class Safetensors
             throw new FormatException("The file has another number of tensors than the model, or another type.");
         foreach (var tensor in layout.Tensors)
         {
-            if (!byName.TryGetValue(tensor.Name, out var same)
-                || !same.Shape.AsSpan().SequenceEqual(tensor.Shape.AsSpan()))
+            if (!byName.TryGetValue(tensor.Name, out var storedTensor)
+                || !storedTensor.Shape.AsSpan().SequenceEqual(tensor.Shape.AsSpan()))
                 throw new FormatException($"The file has no tensor '{tensor.Name}' of the model's shape.");
-            file.Position = start + (long)size * same.Offset;
+            file.Position = start + (long)size * storedTensor.Offset;
             file.ReadExactly(numbers.Slice(size * tensor.Offset, size * tensor.Length));
         }
     }
@@ -160,8 +161,8 @@ public static class Safetensors
         return (start, LineUp(tensors, element));
     }
 
-    /// <param name="mayBeCut">Whether the caller checks the length of the file.</param>
-    internal static Header ReadHeader(Stream file, bool mayBeCut = false)
+    /// <param name="allowsTruncation">Whether the caller checks the length of the file.</param>
+    internal static Header ReadHeader(Stream file, bool allowsTruncation = false)
     {
         try
         {
@@ -174,30 +175,11 @@ public static class Safetensors
                 throw new FormatException("This is not a safetensors file.");
             file.ReadExactly(text);
             using var header = JsonDocument.Parse(text, new JsonDocumentOptions { AllowDuplicateProperties = false });
-            var tensors = header.RootElement.EnumerateObject().Where(one => one.Name != Metadata)
-                .Select(one => (one.Name, Type: one.Value.GetProperty("dtype").GetString(),
-                    Shape: Numbers<int>(one.Value.GetProperty("shape"), size => size.GetInt32()),
-                    Bytes: Numbers<long>(one.Value.GetProperty(Offsets), offset => offset.GetInt64())))
-                .OrderBy(one => one.Bytes[0]).ThenBy(one => one.Bytes[1]).ToList();
-            var stored = new List<StoredTensor>();
-            var offset = 0;
-            foreach (var (name, type, shape, bytes) in tensors)
-            {
-                if (type is null || !Sizes.TryGetValue(type, out var numberBytes))
-                    throw new FormatException($"The tensor '{name}' has the type {type}, which is not supported.");
-                if (shape.Any(size => size < 0))
-                    throw new FormatException($"The tensor '{name}' has a size below 0.");
-                var count = shape.Aggregate(1, (product, size) => checked(product * size));
-                var end = checked(offset + numberBytes * count);
-                if (bytes.Length != 2 || bytes[0] != offset || bytes[1] != end)
-                    throw new FormatException($"The numbers of the tensor '{name}' are at the wrong position.");
-                stored.Add(new StoredTensor(name, type, shape, count, offset));
-                offset = end;
-            }
-            if (!mayBeCut && file.Length != file.Position + offset)
+            var (stored, dataLength) = ParseTensors(header.RootElement);
+            if (!allowsTruncation && file.Length != file.Position + dataLength)
                 throw new FormatException("The file is incomplete, or too long.");
-            var texts = header.RootElement.TryGetProperty(Metadata, out var found) ? found.Clone() : default;
-            return new Header(file.Position, stored, texts);
+            var metadataJson = header.RootElement.TryGetProperty(MetadataKey, out var found) ? found.Clone() : default;
+            return new Header(file.Position, stored, metadataJson);
         }
         catch (Exception e)
             when (e is EndOfStreamException or JsonException or KeyNotFoundException or InvalidOperationException
@@ -205,6 +187,32 @@ public static class Safetensors
         {
             throw new FormatException("This is not a safetensors file.");
         }
+    }
+
+    // Returns the tensors in file order, and their total size in bytes. They must follow each other without gaps.
+    private static (List<StoredTensor> Tensors, int DataLength) ParseTensors(JsonElement header)
+    {
+        var tensors = header.EnumerateObject().Where(entry => entry.Name != MetadataKey)
+            .Select(entry => (entry.Name, Type: entry.Value.GetProperty("dtype").GetString(),
+                Shape: Numbers<int>(entry.Value.GetProperty("shape"), size => size.GetInt32()),
+                Bytes: Numbers<long>(entry.Value.GetProperty(OffsetsKey), offset => offset.GetInt64())))
+            .OrderBy(tensor => tensor.Bytes[0]).ThenBy(tensor => tensor.Bytes[1]).ToList();
+        var stored = new List<StoredTensor>();
+        var offset = 0;
+        foreach (var (name, type, shape, bytes) in tensors)
+        {
+            if (type is null || !BytesPerElement.TryGetValue(type, out var numberBytes))
+                throw new FormatException($"The tensor '{name}' has the type {type}, which is not supported.");
+            if (shape.Any(size => size < 0))
+                throw new FormatException($"The tensor '{name}' has a size below 0.");
+            var count = shape.Aggregate(1, (product, size) => checked(product * size));
+            var end = checked(offset + numberBytes * count);
+            if (bytes.Length != 2 || bytes[0] != offset || bytes[1] != end)
+                throw new FormatException($"The numbers of the tensor '{name}' are at the wrong position.");
+            stored.Add(new StoredTensor(name, type, shape, count, offset));
+            offset = end;
+        }
+        return (stored, offset);
     }
 
     internal static ModelLayout LineUp(List<StoredTensor> tensors, ElementType element)
@@ -223,16 +231,16 @@ public static class Safetensors
     private static void Widen(Stream file, StoredTensor tensor, ElementType element, Span<byte> numbers)
     {
         const int Block = 1 << 13;
-        var size = Sizes[tensor.Type];
+        var size = BytesPerElement[tensor.Type];
         var stored = new byte[size * Block];
-        var wide = new double[Block];
+        var widened = new double[Block];
         for (var at = 0; at < tensor.Length; at += Block)
         {
             var length = Math.Min(Block, tensor.Length - at);
             file.ReadExactly(stored, 0, size * length);
             for (var i = 0; i < length; i++)
-                wide[i] = ReadNumber(tensor.Type, stored.AsSpan(size * i));
-            element.Write(wide.AsSpan(0, length), numbers[element.Locate(at, length)]);
+                widened[i] = ReadNumber(tensor.Type, stored.AsSpan(size * i));
+            element.Write(widened.AsSpan(0, length), numbers[element.Locate(at, length)]);
         }
     }
 
@@ -244,8 +252,8 @@ public static class Safetensors
         _ => BinaryPrimitives.ReadSingleLittleEndian(bytes),
     };
 
-    private static ImmutableArray<T> Numbers<T>(JsonElement list, Func<JsonElement, T> numberOf) =>
-        [.. list.EnumerateArray().Select(numberOf)];
+    private static ImmutableArray<T> Numbers<T>(JsonElement list, Func<JsonElement, T> parse) =>
+        [.. list.EnumerateArray().Select(parse)];
 
     private static string TypeOf(ElementType element) => element == ElementType.Float64 ? "F64" : "F32";
 

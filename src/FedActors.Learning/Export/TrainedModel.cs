@@ -127,10 +127,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         json["schema"] = Schema;
         json["job"] = result.Job;
         json["modelSha256"] = result.ModelSha256;
-        // A warning about the test of a model says nothing about its predictions.
-        string[] aboutTests = [AnalysisFaults.MetricsTooGood.Code(), AnalysisFaults.NotEvaluated.Code()];
+        // A warning about the evaluation of a model says nothing about its predictions.
+        string[] evaluationCodes = [AnalysisFaults.MetricsTooGood.Code(), AnalysisFaults.NotEvaluated.Code()];
         var model = Read(() => json, file: "", weights) with { Variables = StoredVariables.Of(result) };
-        var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code));
+        var warnings = result.Warnings.RemoveAll(one => evaluationCodes.Contains(one.Code));
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
 
@@ -157,8 +157,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 Warning = (string?)json["warning"],
                 Variables = StoredVariables.Read(json[StoredVariables.Key]),
             };
-            var fits = weights.Length == model.Layout.Length && weights.Element == model.Layout.Element;
-            return fits ? trained : throw new FormatException();
+            var matchesLayout = weights.Length == model.Layout.Length && weights.Element == model.Layout.Element;
+            return matchesLayout ? trained : throw new FormatException();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or FormatException
             or NullReferenceException or InvalidOperationException or ArgumentException)
@@ -194,8 +194,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     private static IEnumerable<T> Numbers<T>(JsonNode? array) =>
         array?.AsArray().Select(value => value!.GetValue<T>()) ?? [];
 
-    /// <summary>The same table with values as the model knows them. Declared codes become missing. The query of the
-    /// training may have written m for M, 1.0 for 1, or 1 for yes.</summary>
+    /// <summary>Returns the table with its values spelled as in training: m as M, 1.0 as 1, yes as 1. Declared
+    /// missing-value codes become missing.</summary>
     public Table Known(Table table)
     {
         var inputs = Design.Columns.ToDictionary(input => input.Name, StringComparer.OrdinalIgnoreCase);
@@ -207,8 +207,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 return column;
             if (column.IsText)
                 return column.With(word => input.Missing.Contains(word) ? null : KnownWord(input, word));
-            var isGap = MissingCodes.FindMissingValues(column, input.Missing);
-            var numbers = Enumerable.Range(0, table.Rows).Select(row => isGap(row) ? double.NaN : column.Number(row));
+            var isMissingCode = MissingCodes.FindMissingValues(column, input.Missing);
+            var numbers = Enumerable.Range(0, table.Rows)
+                .Select(row => isMissingCode(row) ? double.NaN : column.Number(row));
             return input.Missing.IsEmpty ? column : new Column(column.Name, [.. numbers]);
         }
     }
@@ -230,17 +231,17 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// </summary>
     /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a script
     /// can apply this model.</exception>
-    /// <param name="network">Computes the answers of a network for some records; null for any other model.</param>
+    /// <param name="network">Computes the predictions of a network for some records; null for any other model.</param>
     public double[] Predict(Table table, Func<PatientRecords, double[]>? network = null)
     {
-        var answers = Apply(table, network ?? (records => Compute(ModelCatalog.Create(Model), records)));
+        var predictions = Apply(table, network ?? (records => Compute(ModelCatalog.Create(Model), records)));
         return Model.Outcome switch
         {
-            OutcomeKind.Survival when Baseline is { } baseline => [.. answers.SelectMany(baseline.PredictRisks)],
-            OutcomeKind.Survival => Array.ConvertAll(answers, Math.Exp),
-            OutcomeKind.Real when Design.Target.HasLogLink => Array.ConvertAll(answers, Math.Exp),
-            OutcomeKind.Real => Array.ConvertAll(answers, z => Design.Target.Centre!.Value + Model.Unit * z),
-            _ => answers,
+            OutcomeKind.Survival when Baseline is { } baseline => [.. predictions.SelectMany(baseline.PredictRisks)],
+            OutcomeKind.Survival => Array.ConvertAll(predictions, Math.Exp),
+            OutcomeKind.Real when Design.Target.HasLogLink => Array.ConvertAll(predictions, Math.Exp),
+            OutcomeKind.Real => Array.ConvertAll(predictions, z => Design.Target.Centre!.Value + Model.Unit * z),
+            _ => predictions,
         };
     }
 
@@ -249,16 +250,17 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     public double[] PredictLink(Table table)
     {
         var withoutLink = Model.Outcome == OutcomeKind.Binary ? OutcomeKind.Real : Model.Outcome;
-        var scores = Apply(table, records => Compute(new LinearModel(withoutLink, Model.Features.Length), records));
+        var linearPredictors =
+            Apply(table, records => Compute(new LinearModel(withoutLink, Model.Features.Length), records));
         var centre = Model.Outcome == OutcomeKind.Survival ? Design.PredictAtCentres(Parameters) : 0;
-        return Array.ConvertAll(scores, score => centre + score);
+        return Array.ConvertAll(linearPredictors, linearPredictor => centre + linearPredictor);
     }
 
     private double[] Compute(IModel model, PatientRecords records)
     {
-        var answers = new double[records.Rows.Length * Model.Layout.Outputs];
-        model.Predict(Weights.Parameters, Design.TabulateInputs(records), answers);
-        return answers;
+        var predictions = new double[records.Rows.Length * Model.Layout.Outputs];
+        model.Predict(Weights.Parameters, Design.TabulateInputs(records), predictions);
+        return predictions;
     }
 
     // A row that lacks a value of a formula gets NaN.
@@ -283,13 +285,14 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         RequireKnownHospitals(table, rows);
         var records = Design.Matrix.Predictable.Keep(new PatientRecords(table, rows, rows));
         var outputs = Model.Layout.Outputs;
-        double[] answers = [.. Enumerable.Repeat(double.NaN, table.Rows * outputs)];
-        foreach (var (row, own) in records.Rows.Zip(compute(records).Chunk(outputs)))
-            own.CopyTo(answers, row * outputs);
-        return answers;
+        double[] predictions = [.. Enumerable.Repeat(double.NaN, table.Rows * outputs)];
+        foreach (var (row, rowPredictions) in records.Rows.Zip(compute(records).Chunk(outputs)))
+            rowPredictions.CopyTo(predictions, row * outputs);
+        return predictions;
     }
 
-    // Any other unknown value counts as the reference. But another hospital's risk would be a guess.
+    // Refuses rows from hospitals that the model was not trained on. Treating them like the reference level, as other
+    // unknown levels are, would give an arbitrary baseline risk.
     private void RequireKnownHospitals(Table table, int[] rows)
     {
         var input = Design.Columns.FirstOrDefault(one => StudyPlan.IsHospital(one.Name));

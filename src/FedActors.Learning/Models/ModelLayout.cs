@@ -1,6 +1,6 @@
 //  The layout of a model
 //      A model is one flat vector. The layout lists the tensors in the vector, one after another, without gaps.
-//  Start:    each tensor starts with one number, most often 0, or with normal numbers of its own standard deviation.
+//  Start:    a tensor starts as 0, or with uniform random numbers that have the tensor's standard deviation.
 //            They are drawn in the order of the coordinates from SplitMix64 with the job's seed, so that all
 //            hospitals get the same bits.
 
@@ -79,7 +79,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     /// <exception cref="OverflowException">The model is too large.</exception>
     public static ModelLayout Of(ImmutableArray<string> tensors, OutcomeKind outcome, int outputs)
     {
-        var found = ImmutableArray.CreateBuilder<ModelTensor>(tensors.Length);
+        var parsedTensors = ImmutableArray.CreateBuilder<ModelTensor>(tensors.Length);
         var offset = 0;
         foreach (var line in tensors)
         {
@@ -88,10 +88,10 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
             var length = shape.Aggregate(1, (product, size) => checked(product * size));
             if (space is < 1 or > NamePattern.Longest || length < 1)
                 throw new FormatException($"'{line}' is not a tensor's name and sizes.");
-            found.Add(new ModelTensor(line[..space], offset, shape, length, IsRegularized: false));
+            parsedTensors.Add(new ModelTensor(line[..space], offset, shape, length, IsRegularized: false));
             offset = checked(offset + length);
         }
-        return new ModelLayout(found.ToImmutable(), outcome, outputs);
+        return new ModelLayout(parsedTensors.ToImmutable(), outcome, outputs);
     }
 
     /// <summary>The lines from which <see cref="Of"/> makes the same tensors.</summary>

@@ -10,6 +10,7 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Models;
 
+/// <summary>The kinds of model that a job can train.</summary>
 public enum ModelKind
 {
     LogisticRegression = 1,
@@ -66,7 +67,8 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     public Activation Activation { get; init; } = Activation.Tanh;
 
-    /// <summary>The size of 1 in units that people read. It is 1 if the outcome is not a number.</summary>
+    /// <summary>The scale of a numeric target: one unit of the model's output, in the target's original unit. 1 for
+    /// other outcomes.</summary>
     public double Unit { get; init; } = 1;
 
     /// <summary>How the columns of the patients' table become inputs and target. <see cref="With"/> sets it.</summary>
@@ -102,10 +104,10 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     /// <summary>Whether the node computes the model in its own process.</summary>
     public bool IsBuiltIn => !IsScript && !IsNetwork;
 
-    /// <summary>Whether the model is a regression, whose scores are linear in its inputs.</summary>
+    /// <summary>Whether the model is a regression, whose logits or predictions are linear in its inputs.</summary>
     public bool IsLinear => IsBuiltIn && Kind != ModelKind.Mlp;
 
-    /// <summary>The place of the weights that are added to the logits, one for each output. Null unless the model
+    /// <summary>The index range of the biases that are added to the logits, one for each output. Null unless the model
     /// predicts risks and has such weights.</summary>
     public Range? FindIntercepts()
     {
@@ -117,8 +119,8 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
         return tensor?.Length == Network.Outputs ? tensor.Offset..(tensor.Offset + tensor.Length) : null;
     }
 
-    /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A script
-    /// prepares its inputs itself.</summary>
+    /// <summary>Whether the model's inputs and target are fully determined. Always true for a script, which prepares
+    /// its inputs itself.</summary>
     public bool IsDecided => IsScript || Design.IsDecided;
 
     /// <summary>The names of BatchNorm's running statistics in PyTorch and in Keras.</summary>
@@ -189,8 +191,8 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     {
         if (Encoders.IsEmpty || other.Encoders.IsEmpty)
             return Encoders.IsEmpty;
-        return Encoders.All(own => other.Encoders.All(theirs =>
-            theirs.Encoder == own.Encoder || !theirs.Columns.Intersect(own.Columns).Any()));
+        return Encoders.All(encoded => other.Encoders.All(otherEncoded =>
+            otherEncoded.Encoder == encoded.Encoder || !otherEncoded.Columns.Intersect(encoded.Columns).Any()));
     }
 
     // Does not print all properties, because the layout of an untrusted plan can be too large.

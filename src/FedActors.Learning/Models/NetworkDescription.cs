@@ -32,7 +32,7 @@ public sealed record ImageColumn(string Column, ImmutableArray<int> Shape, Immut
 /// <param name="Terms">The columns of the design matrix that the network gets after its images.</param>
 /// <param name="Outcome"><see cref="OutcomeKind.Nothing"/> for a mask.</param>
 /// <param name="Outputs">The numbers that the network returns for one row.</param>
-/// <param name="Mask">Null unless the network outlines something.</param>
+/// <param name="Mask">Null unless the network segments images.</param>
 public sealed record NetworkDescription(
     string Sha256, ImmutableArray<ImageColumn> Images, ImmutableArray<string> Terms, OutcomeKind Outcome, int Outputs,
     ImageColumn? Mask = null)
@@ -42,7 +42,7 @@ public sealed record NetworkDescription(
     /// <summary>The kinds of layers that its operations show, such as <c>convolution</c>.</summary>
     public ImmutableArray<string> Layers { get; init; } = [];
 
-    /// <summary>The stored numbers that do not train, without single constants.</summary>
+    /// <summary>The number of frozen weights, not counting scalar constants.</summary>
     public long FrozenWeights { get; init; }
 
     /// <summary>The trained tensor that is added to the logits of a classifier; null if it has none.</summary>
@@ -51,7 +51,7 @@ public sealed record NetworkDescription(
     /// <summary>The images, and then the mask.</summary>
     public ImmutableArray<ImageColumn> Files => Mask is null ? Images : Images.Add(Mask);
 
-    /// <summary>The numbers in each input of one row, then in its target, and then in its output.</summary>
+    /// <summary>The number of values that one row has in each input, then in the target, then in the output.</summary>
     public IEnumerable<int> ListSizes()
     {
         foreach (var image in Images)
@@ -62,7 +62,7 @@ public sealed record NetworkDescription(
         yield return Outputs;
     }
 
-    /// <summary>Whether an export could have given this description. A stranger may have written it.</summary>
+    /// <summary>Whether an export could have given this description. The description is untrusted input.</summary>
     public bool IsValid()
     {
         if (!Digest.TryParse(Sha256, out _) || Images.Length > MaxImages || !Files.All(file => file.IsValid()))

@@ -10,8 +10,8 @@ namespace FedActors.Learning.Models;
 /// <summary>Builds an ONNX file. All numbers are binary64.</summary>
 public sealed class OnnxGraph
 {
-    /// <summary>ONNX's numbers for types of elements.</summary>
-    public const int Strings = 8, Doubles = 11;
+    /// <summary>Element types, as <c>TensorProto.DataType</c> numbers them.</summary>
+    public const int Int64s = 7, Strings = 8, Doubles = 11;
 
     private const int IrVersion = 8, Opset = 17, MachineLearningOpset = 3;
     private const string MachineLearning = "ai.onnx.ml";
@@ -21,14 +21,14 @@ public sealed class OnnxGraph
     private readonly List<byte[]> _inputs = [];
     private int _names;
 
-    /// <summary>Adds a column of values, one for each patient.</summary>
+    /// <summary>Adds a graph input with one value for each patient, and returns its name.</summary>
     public string Input(string name, int type)
     {
-        _inputs.Add(Value(name, type, columns: 1));
+        _inputs.Add(CreateValueInfo(name, type, columns: 1));
         return name;
     }
 
-    /// <summary>Adds the scores of a linear model.</summary>
+    /// <summary>Adds the linear predictors of a linear model.</summary>
     /// <param name="parameters">Weights [outputs, features], then one bias for each output, or no biases.</param>
     public string Linear(string inputs, ReadOnlySpan<double> parameters, int features, int outputs)
     {
@@ -36,25 +36,20 @@ public sealed class OnnxGraph
         for (var k = 0; k < outputs; k++)
             for (var i = 0; i < features; i++)
                 weights[i * outputs + k] = parameters[k * features + i];
-        var scores = Add("MatMul", inputs, Constant(weights, features, outputs));
+        var product = Add("MatMul", inputs, Constant(weights, features, outputs));
         return parameters.Length == weights.Length
-            ? scores
-            : Add("Add", scores, Constant(parameters[weights.Length..], 1, outputs));
+            ? product
+            : Add("Add", product, Constant(parameters[weights.Length..], 1, outputs));
     }
 
     /// <summary>Adds a tensor of numbers.</summary>
     /// <param name="shape">Empty for a single number.</param>
     public string Constant(ReadOnlySpan<double> values, params ReadOnlySpan<int> shape)
     {
-        var name = NextName();
         var bytes = new byte[sizeof(double) * values.Length];
         for (var i = 0; i < values.Length; i++)
             BinaryPrimitives.WriteDoubleLittleEndian(bytes.AsSpan(sizeof(double) * i), values[i]);
-        var tensor = new Message();
-        foreach (var size in shape)
-            tensor.Number(1, size);
-        _constants.Add(tensor.Number(2, Doubles).Text(8, name).Bytes(9, bytes).ToArray());
-        return name;
+        return AddInitializer(Doubles, shape, bytes);
     }
 
     public string Constant(double value) => Constant([value]);
@@ -63,23 +58,24 @@ public sealed class OnnxGraph
     public string Add(string operation, params ReadOnlySpan<string> inputs) => Add(operation, "", inputs, []);
 
     /// <summary>Converts numbers or truth values to binary64.</summary>
-    public string ToDouble(string input) =>
-        Add("Cast", "", [input], [new Message().Text(1, "to").Number(3, Doubles).Number(20, 2).ToArray()]);
+    public string ToDouble(string input) => Add("Cast", "", [input], [CreateIntAttribute("to", Doubles)]);
 
-    /// <summary>For each patient and word: 1 if the column has the word, else 0.</summary>
-    public string HasWord(string column, IReadOnlyList<string> words)
+    /// <summary>One-hot encodes a column of strings: 1 where a patient has the level, else 0.</summary>
+    public string HasWord(string column, IReadOnlyList<string> levels)
     {
-        var attribute = new Message().Text(1, "cats_strings");
-        foreach (var word in words)
-            attribute.Text(9, word);
-        var encoded = Add("OneHotEncoder", MachineLearning, [column],
-            [attribute.Number(20, 8).ToArray(), new Message().Text(1, "zeros").Number(3, 1).Number(20, 2).ToArray()]);
-        // [patients, 1, words] becomes [patients, words].
-        return ToDouble(Add("Squeeze", encoded, Whole(1)));
+        var categories = new Message().Text(AttributeProto.Name, "cats_strings");
+        foreach (var level in levels)
+            categories.Text(AttributeProto.Strings, level);
+        categories.Number(AttributeProto.Type, AttributeType.Strings);
+        var encoded = Add(
+            "OneHotEncoder", MachineLearning, [column], [categories.ToArray(), CreateIntAttribute("zeros", 1)]);
+        // [patients, 1, levels] becomes [patients, levels].
+        return ToDouble(Add("Squeeze", encoded, Int64Constant(1)));
     }
 
-    public string Join(IReadOnlyList<string> columns) => columns.Count == 1 ? columns[0] : Add(
-        "Concat", "", [.. columns], [new Message().Text(1, "axis").Number(3, 1).Number(20, 2).ToArray()]);
+    /// <summary>Concatenates columns into a matrix with one row for each patient.</summary>
+    public string Join(IReadOnlyList<string> columns) =>
+        columns.Count == 1 ? columns[0] : Add("Concat", "", [.. columns], [CreateIntAttribute("axis", 1)]);
 
     /// <summary>The file's bytes.</summary>
     /// <param name="result">The tensor that the graph returns.</param>
@@ -89,25 +85,38 @@ public sealed class OnnxGraph
         Add("Identity", "", [result], [], output);
         var graph = new Message();
         foreach (var node in _nodes)
-            graph.Bytes(1, node);
-        graph.Text(2, name);
+            graph.Bytes(GraphProto.Node, node);
+        graph.Text(GraphProto.Name, name);
         foreach (var constant in _constants)
-            graph.Bytes(5, constant);
+            graph.Bytes(GraphProto.Initializer, constant);
         foreach (var input in _inputs)
-            graph.Bytes(11, input);
-        graph.Bytes(12, Value(output, Doubles, columns));
-        return new Message().Number(1, IrVersion).Text(2, "FedActors").Bytes(7, graph.ToArray())
-            .Bytes(8, new Message().Text(1, "").Number(2, Opset).ToArray())
-            .Bytes(8, new Message().Text(1, MachineLearning).Number(2, MachineLearningOpset).ToArray())
+            graph.Bytes(GraphProto.Input, input);
+        graph.Bytes(GraphProto.Output, CreateValueInfo(output, Doubles, columns));
+        return new Message()
+            .Number(ModelProto.IrVersion, IrVersion)
+            .Text(ModelProto.ProducerName, "FedActors")
+            .Bytes(ModelProto.Graph, graph.ToArray())
+            .Bytes(ModelProto.OpsetImport, CreateOpsetId("", Opset))
+            .Bytes(ModelProto.OpsetImport, CreateOpsetId(MachineLearning, MachineLearningOpset))
             .ToArray();
     }
 
-    private string Whole(long value)
+    private string Int64Constant(long value)
     {
-        var name = NextName();
         var bytes = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(bytes, value);
-        _constants.Add(new Message().Number(1, 1).Number(2, 7).Text(8, name).Bytes(9, bytes).ToArray());
+        return AddInitializer(Int64s, shape: [1], bytes);
+    }
+
+    private string AddInitializer(int elementType, ReadOnlySpan<int> shape, byte[] rawData)
+    {
+        var name = NextName();
+        var tensor = new Message();
+        foreach (var size in shape)
+            tensor.Number(TensorProto.Dims, size);
+        tensor.Number(TensorProto.DataType, elementType).Text(TensorProto.Name, name)
+            .Bytes(TensorProto.RawData, rawData);
+        _constants.Add(tensor.ToArray());
         return name;
     }
 
@@ -117,36 +126,102 @@ public sealed class OnnxGraph
     {
         var node = new Message();
         foreach (var input in inputs)
-            node.Text(1, input);
+            node.Text(NodeProto.Input, input);
         output ??= NextName();
-        node.Text(2, output).Text(4, operation);
+        node.Text(NodeProto.Output, output).Text(NodeProto.OpType, operation);
         foreach (var attribute in attributes)
-            node.Bytes(5, attribute);
-        _nodes.Add((domain.Length > 0 ? node.Text(7, domain) : node).ToArray());
+            node.Bytes(NodeProto.Attribute, attribute);
+        if (domain.Length > 0)
+            node.Text(NodeProto.Domain, domain);
+        _nodes.Add(node.ToArray());
         return output;
     }
 
-    // No column of a patient's table has such a name.
+    // Generates a tensor name that cannot collide with an input: no column has a name such as _0.
     private string NextName() => $"_{_names++}";
 
-    private static byte[] Value(string name, int type, int columns)
+    private static byte[] CreateIntAttribute(string name, int value) => new Message()
+        .Text(AttributeProto.Name, name)
+        .Number(AttributeProto.Int, value)
+        .Number(AttributeProto.Type, AttributeType.Int)
+        .ToArray();
+
+    private static byte[] CreateOpsetId(string domain, int version) =>
+        new Message().Text(OperatorSetIdProto.Domain, domain).Number(OperatorSetIdProto.Version, version).ToArray();
+
+    // Describes a graph input or output of the shape [patients, columns].
+    private static byte[] CreateValueInfo(string name, int elementType, int columns)
     {
         var shape = new Message()
-            .Bytes(1, new Message().Text(2, "patients").ToArray())
-            .Bytes(1, new Message().Number(1, columns).ToArray());
-        var tensor = new Message().Number(1, type).Bytes(2, shape.ToArray());
-        return new Message().Text(1, name).Bytes(2, new Message().Bytes(1, tensor.ToArray()).ToArray()).ToArray();
+            .Bytes(TensorShapeProto.Dim, new Message().Text(TensorShapeProto.DimParam, "patients").ToArray())
+            .Bytes(TensorShapeProto.Dim, new Message().Number(TensorShapeProto.DimValue, columns).ToArray());
+        var tensor = new Message().Number(TypeProto.ElemType, elementType).Bytes(TypeProto.Shape, shape.ToArray());
+        var type = new Message().Bytes(TypeProto.TensorType, tensor.ToArray());
+        return new Message().Text(ValueInfoProto.Name, name).Bytes(ValueInfoProto.Type, type.ToArray()).ToArray();
     }
 
-    /// <summary>A Protobuf message.</summary>
+    // The field numbers of onnx.proto: a class for each message or enum, including the messages nested in it.
+    private static class ModelProto
+    {
+        public const int IrVersion = 1, ProducerName = 2, Graph = 7, OpsetImport = 8;
+    }
+
+    private static class OperatorSetIdProto
+    {
+        public const int Domain = 1, Version = 2;
+    }
+
+    private static class GraphProto
+    {
+        public const int Node = 1, Name = 2, Initializer = 5, Input = 11, Output = 12;
+    }
+
+    private static class NodeProto
+    {
+        public const int Input = 1, Output = 2, OpType = 4, Attribute = 5, Domain = 7;
+    }
+
+    private static class AttributeProto
+    {
+        public const int Name = 1, Int = 3, Strings = 9, Type = 20;
+    }
+
+    private static class AttributeType
+    {
+        public const int Int = 2, Strings = 8;
+    }
+
+    private static class TensorProto
+    {
+        public const int Dims = 1, DataType = 2, Name = 8, RawData = 9;
+    }
+
+    private static class ValueInfoProto
+    {
+        public const int Name = 1, Type = 2;
+    }
+
+    private static class TypeProto
+    {
+        public const int TensorType = 1, ElemType = 1, Shape = 2;
+    }
+
+    private static class TensorShapeProto
+    {
+        public const int Dim = 1, DimValue = 1, DimParam = 2;
+    }
+
+    /// <summary>Writes a Protobuf message. Each field starts with the tag (field number, wire type).</summary>
     private sealed class Message
     {
+        private const int WireTypeBits = 3, LengthDelimited = 2;
+
         private readonly List<byte> _bytes = [];
 
         public Message Number(int field, long value)
         {
-            Variable((ulong)field << 3);
-            Variable((ulong)value);
+            WriteVarint((ulong)field << WireTypeBits);
+            WriteVarint((ulong)value);
             return this;
         }
 
@@ -154,15 +229,15 @@ public sealed class OnnxGraph
 
         public Message Bytes(int field, byte[] value)
         {
-            Variable((ulong)field << 3 | 2);
-            Variable((ulong)value.Length);
+            WriteVarint((ulong)field << WireTypeBits | LengthDelimited);
+            WriteVarint((ulong)value.Length);
             _bytes.AddRange(value);
             return this;
         }
 
         public byte[] ToArray() => [.. _bytes];
 
-        private void Variable(ulong value)
+        private void WriteVarint(ulong value)
         {
             for (; value >= 0x80; value >>= 7)
                 _bytes.Add((byte)(value | 0x80));

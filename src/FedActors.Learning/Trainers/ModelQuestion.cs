@@ -13,19 +13,19 @@ namespace FedActors.Learning.Trainers;
 /// <summary>What a network must compute for a private query.</summary>
 internal sealed record NetworkCall(NetworkPass Pass, Func<double[]> ReadWeights);
 
-/// <summary>A private question about the rows of a model.</summary>
+/// <summary>A differentially private query over the rows of a model.</summary>
 internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQuery> CreateQuery)
     : PrivateQuestion(DeclareColumns(Job), Length, CreateQuery)
 {
-    private static readonly ConditionalWeakTable<TrainingJob, QueryColumns> Declared = [];
+    private static readonly ConditionalWeakTable<TrainingJob, QueryColumns> ColumnsCache = [];
 
-    /// <summary>The final built-in model, if the question tests it.</summary>
+    /// <summary>The final built-in model, if the question evaluates it.</summary>
     public GlobalModel? Tested { get; init; }
 
     /// <summary>Null unless the query reads the outputs of a network.</summary>
     public NetworkCall? Call { get; init; }
 
-    /// <summary>Asks how well these weights predict.</summary>
+    /// <summary>Creates the query that evaluates these weights.</summary>
     public static ModelQuestion CreateTest(TrainingJob job, GlobalModel weights, NoisyTest test)
     {
         var question = CreateForPredictions(job, weights, test.Length, test.CreateQuery);
@@ -45,8 +45,8 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     }
 
     /// <summary>Asks for each patient's <see cref="GradientAndLoss"/> in a network.</summary>
-    /// <param name="clip">The longest gradient.</param>
-    /// <param name="unit">The length that such a gradient has in the sum.</param>
+    /// <param name="clip">The clipping norm of a gradient.</param>
+    /// <param name="unit">The norm to which a gradient at the clipping norm is scaled in the sum.</param>
     public static ModelQuestion CreateNetworkStep(TrainingJob job, Func<double[]> weights, double clip, double unit)
     {
         var query = new GradientAndLoss(clip, unit, GradientAndLoss.ChooseMaxLoss(job.Model));
@@ -54,7 +54,7 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
     }
 
     /// <summary>The scaled terms, the target and the subgroups.</summary>
-    public static QueryColumns DeclareColumns(TrainingJob job) => Declared.GetValue(job, _ =>
+    public static QueryColumns DeclareColumns(TrainingJob job) => ColumnsCache.GetValue(job, _ =>
     {
         var model = job.Model;
         var design = model.Design;
@@ -72,7 +72,8 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
         };
     });
 
-    /// <summary>The question about other columns: its values are the inputs that the model fills.</summary>
+    /// <summary>Returns the same question over the raw inputs that the model imputes, instead of its
+    /// features.</summary>
     public ModelQuestion AboutFilledInputs()
     {
         var filled = Job.Model.Design.Matrix.Filled.Select(input => input.Value);
@@ -91,7 +92,8 @@ internal static class PrivateSteps
 {
     extension(TrainingJob job)
     {
-        /// <summary>A question about the model's rows, with the fills that the job's sums have found.</summary>
+        /// <summary>A question about the model's rows, with the imputation values that earlier sums have
+        /// estimated.</summary>
         public ModelQuestion CreateQuestion(AnalysisState state, int length, Func<IPatientQuery> query) =>
             new(EstimatedFeatures.Complete(job, state), length, query);
 

@@ -12,8 +12,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>The rules for a model and its metrics, whether a job trains the model or only tests it. The answers depend
-/// on the job alone.</summary>
+/// <summary>Validates a model and its metrics, for jobs that train the model and jobs that only evaluate it. The faults
+/// depend on the job's settings alone.</summary>
 internal static class ModelRules
 {
     /// <summary>Largest count of numbers in one update. Hub and hospitals each hold several updates in
@@ -24,8 +24,9 @@ internal static class ModelRules
     public static IEnumerable<Fault> FindFaults(TrainingJob job)
     {
         // The other rules need a layout, and an outcome that the model can learn.
-        if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model)) is { } first)
-            return [first];
+        if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model))
+            is { } blockingFault)
+            return [blockingFault];
         return CheckColumns(job.Model.Design)
             .Concat(CheckScript(job.Model, job.Job.Terms))
             .Concat(CheckDeclaredMetrics(job))
@@ -60,7 +61,8 @@ internal static class ModelRules
     {
         var target = model.Design.Target;
         var needsColumn = model.Outcome is OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real;
-        if (needsColumn != target.Column.Length > 0)
+        var hasColumn = target.Column.Length > 0;
+        if (needsColumn != hasColumn)
             return false;
         if (model.Outcome == OutcomeKind.Survival)
             return target is { Time.Length: > 0, Event.Length: > 0 };
@@ -101,7 +103,8 @@ internal static class ModelRules
         }
     }
 
-    // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.
+    // Each column may have only one use. Otherwise one patient's value could change how other patients' values are
+    // parsed.
     private static IEnumerable<Fault> CheckColumns(ModelDesign design)
     {
         var columns = design.Inputs.Concat(design.Target.Columns);
@@ -163,21 +166,21 @@ internal static class ModelRules
 
     private static IEnumerable<Fault> CheckEvaluation(TrainingJob job)
     {
-        var named = job.Evaluation.Metric;
-        if (named != Metric.Auto.Name && named != job.Metric.Name)
-            yield return RefuseMetric(job);
+        var requestedMetric = job.Evaluation.Metric;
+        if (requestedMetric != Metric.Auto.Name && requestedMetric != job.Metric.Name)
+            yield return CreateUnknownMetricFault(job);
         if (!job.Times.IsEmpty && job.Model.Kind != ModelKind.Cox)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "times",
                 $"Only cox predicts a risk until a time. The model is {EnumText.Of(job.Model.Kind)}.",
                 "Remove the key, or set model.kind = cox.");
-        var hasTest = job.Evaluation.ByHospitals && !job.ListMetrics().IsEmpty;
-        if (!hasTest && !job.Evaluation.Subgroups.IsEmpty && !job.OnlyEvaluates)
+        var isEvaluated = job.Evaluation.ByHospitals && !job.ListMetrics().IsEmpty;
+        if (!isEvaluated && !job.Evaluation.Subgroups.IsEmpty && !job.OnlyEvaluates)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.subgroups",
                 "The hospitals do not test this model, so there are no figures for subgroups.",
                 "Remove the key. Or set evaluation.by-hospitals = on, and name a target or declare a metric.");
     }
 
-    private static Fault RefuseMetric(TrainingJob job)
+    private static Fault CreateUnknownMetricFault(TrainingJob job)
     {
         var model = job.Model.Outcome == OutcomeKind.Nothing
             ? "A model without a target"

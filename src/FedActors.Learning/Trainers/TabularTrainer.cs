@@ -21,10 +21,10 @@ public sealed class TabularTrainer : ITrainer
 {
     // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
     // hospitals that trained at the same time.
-    private static readonly ConcurrentBag<TrainingScratch> Idle = [];
+    private static readonly ConcurrentBag<TrainingScratch> ScratchPool = [];
 
     private readonly PatientRecords? _records;
-    private readonly PatientRecords? _testRecords;
+    private readonly PatientRecords? _heldOutRecords;
     private readonly PatientRecords? _validationRecords;
     private PatientTable _table = null!;
     private PatientTable? _heldOut;
@@ -39,7 +39,7 @@ public sealed class TabularTrainer : ITrainer
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
     /// patients.</param>
     public TabularTrainer(PatientRecords records, PatientRecords heldOut) =>
-        (_records, _testRecords) = (records, heldOut.Rows.Length > 0 ? heldOut : null);
+        (_records, _heldOutRecords) = (records, heldOut.Rows.Length > 0 ? heldOut : null);
 
     /// <param name="table">The patients that the hospital trains on, already prepared for every job.</param>
     /// <param name="heldOut">The patients that it evaluates on; null to evaluate on the training patients.</param>
@@ -49,9 +49,9 @@ public sealed class TabularTrainer : ITrainer
 
     /// <summary>With all three sets of a hospital's patients.</summary>
     /// <param name="query">For the advice in the log of a hospital's node; null in a simulation.</param>
-    public TabularTrainer(HospitalRecords own, string? query = null) : this(own.Train, own.Test)
+    public TabularTrainer(HospitalRecords records, string? query = null) : this(records.Train, records.Test)
     {
-        _validationRecords = own.Validation;
+        _validationRecords = records.Validation;
         _query = query;
     }
 
@@ -68,36 +68,36 @@ public sealed class TabularTrainer : ITrainer
         _element = job.Model.Element;
         if (job.HasNoise)
             return new Readiness(CheckWithoutRows(job), 1);
-        if (Mismatch(job.Model) is { } mismatch)
+        if (PrepareTablesOrFault(job.Model) is { } mismatch)
             return new Readiness(mismatch, 0);
         _model = ModelCatalog.Create(job.Model);
-        return new Readiness(null, _table.Rows) { Notes = [.. Advise(job.Model)] };
+        return new Readiness(null, _table.Rows) { Notes = [.. ListAdvice(job.Model)] };
     }
 
-    // Private queries do the work of a job with differential privacy. Before its charge, public numbers stand in for
-    // its rows.
+    // With differential privacy, no row may be read before the budget is charged. So the memory check uses the public
+    // number of patients.
     private static Fault? CheckWithoutRows(TrainingJob job) =>
         CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
 
     /// <summary>The training patients of a job without differential privacy. There may be none.</summary>
     /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>
     internal PatientTable PrepareTable(ModelPlan model) =>
-        Mismatch(model) is { } mismatch ? throw new FaultException(mismatch) : _table;
+        PrepareTablesOrFault(model) is { } mismatch ? throw new FaultException(mismatch) : _table;
 
     /// <summary>Whether <see cref="PrepareTable"/> will succeed.</summary>
-    /// <param name="givesAdvice">Whether the hospital writes its doubts about the table to its own log.</param>
+    /// <param name="givesAdvice">Whether the hospital writes its warnings about the table to its own log.</param>
     internal Readiness CheckTable(ModelPlan model, bool givesAdvice)
     {
-        if (Mismatch(model) is { } mismatch)
+        if (PrepareTablesOrFault(model) is { } mismatch)
             return new Readiness(mismatch, 1);
-        return new Readiness(null, 1) { Notes = givesAdvice && _table.Rows > 0 ? [.. Advise(model)] : [] };
+        return new Readiness(null, 1) { Notes = givesAdvice && _table.Rows > 0 ? [.. ListAdvice(model)] : [] };
     }
 
-    // Doubts about the prepared table, for the hospital's own log.
-    private IEnumerable<string> Advise(ModelPlan model) =>
-        _query is null || _records!.Table.Rows == 0 ? [] : NotesOn(model.Design);
+    // Warnings about the prepared table, for the hospital's own log.
+    private IEnumerable<string> ListAdvice(ModelPlan model) =>
+        _query is null || _records!.Table.Rows == 0 ? [] : ListNotes(model.Design);
 
-    private IEnumerable<string> NotesOn(ModelDesign design) =>
+    private IEnumerable<string> ListNotes(ModelDesign design) =>
         new[]
             {
                 ColumnChecks.WithoutTarget(design.Target, _records!.Table, mayQuote: false),
@@ -107,7 +107,9 @@ public sealed class TabularTrainer : ITrainer
             .Concat(new InputNotes(design, _records!.Usable(design)).ListUnknownWords())
             .Concat(ColumnChecks.ListSuspicions(design.Columns, design.Target, _records!));
 
-    private Fault? Mismatch(ModelPlan plan)
+    // Builds the training, held-out and validation tables for the model's design, unless they are cached. Returns the
+    // fault if the hospital's data do not fit; otherwise null.
+    private Fault? PrepareTablesOrFault(ModelPlan plan)
     {
         if (_records is null)
             return CheckPreparedTable(plan);
@@ -129,7 +131,7 @@ public sealed class TabularTrainer : ITrainer
         try
         {
             _table = design.Tabulate(usable, "the hospital's query");
-            _heldOut = Tabulate(_testRecords, design, leftOut);
+            _heldOut = Tabulate(_heldOutRecords, design, leftOut);
             _validation = Tabulate(_validationRecords, design, leftOut);
         }
         catch (FaultException e)
@@ -150,8 +152,8 @@ public sealed class TabularTrainer : ITrainer
 
     private Fault? CheckPreparedTable(ModelPlan plan)
     {
-        var hasClasses = plan.Outcome != OutcomeKind.Class || plan.Classes.Length == _table.Outcomes.Classes;
-        if (hasClasses && plan.Outcome == _table.Outcomes.Kind && plan.Features.SequenceEqual(_table.FeatureNames))
+        var hasSameClasses = plan.Outcome != OutcomeKind.Class || plan.Classes.Length == _table.Outcomes.Classes;
+        if (hasSameClasses && plan.Outcome == _table.Outcomes.Kind && plan.Features.SequenceEqual(_table.FeatureNames))
             return null;
         return new Fault(AnalysisFaults.HospitalUnfit, "The job has other inputs, or another target, than this table.",
             "job.inputs", "Let every hospital prepare the same columns.");
@@ -181,7 +183,7 @@ public sealed class TabularTrainer : ITrainer
         }
         var job = task.Job;
         var model = Model;
-        var scratch = Idle.TryTake(out var idle) ? idle : new();
+        var scratch = ScratchPool.TryTake(out var pooled) ? pooled : new();
         try
         {
             var element = job.Model.Element;
@@ -190,7 +192,7 @@ public sealed class TabularTrainer : ITrainer
                 : new double[model.Layout.Length];
             var steps = 0;
             var trained = LocalTraining.RunToLastFinite(
-                job.Steps, job.Patients, model, NumbersOf(task.Model, element), _table, task.Seed, numbers,
+                job.Steps, job.Patients, model, ReadParameters(task.Model, element), _table, task.Seed, numbers,
                 scratch, OnStep);
             if (element != ElementType.Float64)
                 element.Write(numbers, update.Span);
@@ -204,26 +206,26 @@ public sealed class TabularTrainer : ITrainer
         }
         finally
         {
-            Idle.Add(scratch);
+            ScratchPool.Add(scratch);
         }
     }
 
     /// <inheritdoc />
     public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
-        ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
+        ValueTask.FromResult(Model.Predict(ReadParameters(model, _element), _heldOut ?? _table));
 
     /// <inheritdoc />
     public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken cancellationToken) =>
         ValueTask.FromResult(_validation is null
             ? new Predictions(default, Outcomes.None(0))
-            : Model.Predict(NumbersOf(model, _element), _validation));
+            : Model.Predict(ReadParameters(model, _element), _validation));
 
     /// <inheritdoc />
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private IModel Model => _model ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
 
-    private static ReadOnlySpan<double> NumbersOf(ReadOnlyMemory<byte> model, ElementType element)
+    private static ReadOnlySpan<double> ReadParameters(ReadOnlyMemory<byte> model, ElementType element)
     {
         if (element == ElementType.Float64)
             return MemoryMarshal.Cast<byte, double>(model.Span);

@@ -22,10 +22,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>
-/// A job's model with its training and its evaluation. Each node derives it from the job's settings, and it never
-/// travels. Sums can decide its inputs and count its patients.
-/// </summary>
+/// <summary>A job's model, training algorithm and evaluation plan. Each node derives this record from the job's
+/// settings; it is never sent. The job's first sums can complete the model's design and the patient counts.</summary>
 /// <param name="Job">With the clip that the analysis has derived.</param>
 public sealed record TrainingJob(
     JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : ITableModel
@@ -43,7 +41,7 @@ public sealed record TrainingJob(
     /// <summary>The number of training patients, if some have several rows; else 0.</summary>
     public long DistinctPatients { get; init; }
 
-    /// <summary>The number that the hospitals compare with their policies.</summary>
+    /// <summary>The number of distinct training patients, which the hospitals check against their policies.</summary>
     public long Persons => DistinctPatients > 0 ? DistinctPatients : Patients;
 
     /// <summary>The times until which a Cox model predicts risks.</summary>
@@ -66,7 +64,7 @@ public sealed record TrainingJob(
     /// out.</summary>
     public bool MayEvaluateWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyEvaluation() is null;
 
-    /// <summary>How the job divides its privacy budget; null if it has no noise.</summary>
+    /// <summary>How the job divides its privacy budget; null without differential privacy.</summary>
     public TrainingBudget? Budget => HasNoise ? Budgets.GetValue(this, job => new TrainingBudget(job)) : null;
 
     /// <summary>The noise of the rounds of training; null if the job has none. A step of dp-auto can have more.
@@ -80,17 +78,18 @@ public sealed record TrainingJob(
     /// <summary>Identifies the job, whatever its sums have decided.</summary>
     public Digest Hash => Compiled.GetValue(Job, job => job.Compile()).Hash;
 
-    /// <summary>Whether the job tests a finished model, and does not train it.</summary>
+    /// <summary>Whether the job evaluates a finished model without training it.</summary>
     public bool OnlyEvaluates => Training == TrainingAlgorithm.None;
 
     /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
     public bool IsExactFit => Training is Newton;
 
-    /// <summary>Whether the job trains by gradient steps, or by a script, and adds no noise. A few such steps can
-    /// carry every row, whatever the model's size and settings are.</summary>
+    /// <summary>Whether the job trains by gradient steps or by a script, without differential privacy. A few such
+    /// updates can reveal every row, whatever the size and settings of the model.</summary>
     public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !IsExactFit;
 
-    /// <summary>Whether a sum has found a small group among the patients who would evaluate the rounds.</summary>
+    /// <summary>Whether the patients who would evaluate intermediate models include a group below the minimum
+    /// count.</summary>
     public bool HasSmallRoundTest { get; init; }
 
     /// <summary>The share of the patients who are not held out that become validation patients. Only a job that uses
@@ -106,8 +105,8 @@ public sealed record TrainingJob(
         }
     }
 
-    /// <summary>Whether hospitals evaluate models during the training. With noise they do not, because the counts
-    /// would have none.</summary>
+    /// <summary>Whether hospitals evaluate models during training. Never with differential privacy, because these
+    /// metrics would be exact.</summary>
     public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise && !HasSmallRoundTest;
 
     /// <summary>The least number of patients behind a published metric.</summary>
@@ -140,9 +139,10 @@ public sealed record TrainingJob(
             var reached = AccessedColumns.Disclose(Job, Model.Design.ListColumns());
             if (!Model.IsScript)
                 return reached;
-            var further = Job.Dictionary
+            var scriptColumns = Job.Dictionary
                 .Where(one => one.Type == ColumnType.File || Model.Design.Listed.TakesAllColumns);
-            var columns = reached.Columns.Union(further.Select(one => one.Name), StringComparer.OrdinalIgnoreCase);
+            var columns =
+                reached.Columns.Union(scriptColumns.Select(one => one.Name), StringComparer.OrdinalIgnoreCase);
             return reached with { Columns = [.. columns] };
         }
     }
@@ -167,8 +167,8 @@ public sealed record TrainingJob(
             if (Evaluation.Subgroups.IsEmpty)
                 return [];
             var reached = Reached.Columns.Select(name => new DeclaredColumn(name, ColumnType.Number));
-            var given = new DataDictionary(reached);
-            return Subgroups.Columns.RemoveAll(column => given.Find(column) is not null);
+            var accessedColumns = new DataDictionary(reached);
+            return Subgroups.Columns.RemoveAll(column => accessedColumns.Find(column) is not null);
         }
     }
 
@@ -196,13 +196,13 @@ public sealed record TrainingJob(
     /// <inheritdoc/>
     public string Description => Descriptions.GetValue(this, job => job.Describe().ToJsonString());
 
-    /// <summary>Whether a test follows this round of training; 0 stands for the start. The first and the last model
-    /// get one only if the job chooses among its models.</summary>
+    /// <summary>Whether the model is evaluated after this round; 0 stands for the initial model. The initial and final
+    /// models are evaluated here only if the job selects its best model.</summary>
     public bool IsTestedAfter(int round)
     {
         if (!HospitalsEvaluate || Model.Outcome == OutcomeKind.Nothing && OwnMetrics.IsEmpty)
             return false;
-        // A test asks all hospitals, which such a job wants to avoid.
+        // An evaluation needs all hospitals, which a job with partial participation is meant to avoid.
         if (Job.Participation.Fraction < 1)
             return false;
         return round == 0 || round == Rounds ? Evaluation.Selects : round % Evaluation.Every == 0;
@@ -221,8 +221,8 @@ public sealed record TrainingJob(
         return this with { Model = model, Training = Training.Suit(model) };
     }
 
-    /// <summary>The job with the most features that sums can decide: each input marks its missing values.
-    /// </summary>
+    /// <summary>Returns the job with the largest design that it could end up with: a missing-value indicator for every
+    /// input.</summary>
     public TrainingJob Widen()
     {
         if (IsDecided || Model.IsNetwork || Model.Design.Columns.IsEmpty)
@@ -235,7 +235,7 @@ public sealed record TrainingJob(
     public double[] ReadWeights(GlobalModel stored) =>
         stored.IsEmpty ? [.. Model.Layout.Start(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
 
-    /// <summary>Why no noisy sum can test the final model, in a sentence; null if one can.</summary>
+    /// <summary>Explains why the final model cannot be evaluated with differential privacy; null if it can.</summary>
     public string? FindObstacleToNoisyEvaluation()
     {
         if (Privacy.Epsilon is null)
@@ -297,17 +297,18 @@ public sealed record TrainingJob(
     /// <inheritdoc/>
     public GlobalModel ReadParameters(GlobalModel stored)
     {
-        var whole = stored.As(Model.Layout);
-        if (whole.StateLength == 0)
-            return whole;
-        return GlobalModel.FromBytes(whole.ParameterBytes().Span, whole.Length, whole.Element);
+        var model = stored.As(Model.Layout);
+        if (model.StateLength == 0)
+            return model;
+        return GlobalModel.FromBytes(model.ParameterBytes().Span, model.Length, model.Element);
     }
 
     /// <inheritdoc/>
     public string? Inherit(JobResult earlier) => WarmStartMetadata.Write(InheritModel(earlier), earlier);
 
-    /// <summary>Whether the job can take the levels and scales of an earlier model, whose weights fit only these. With
-    /// noise, the features must stay the same, because the signed job has planned its noise for them.</summary>
+    /// <summary>Whether the job can reuse the levels and scaling of an earlier model, which that model's weights
+    /// require. With differential privacy the features must stay the same, because the signed job's noise is calibrated
+    /// to them.</summary>
     public bool CanAdopt(ModelDesign earlier)
     {
         if (!earlier.IsDecided || Model.IsScript)
@@ -320,6 +321,8 @@ public sealed record TrainingJob(
     // Does not print all properties, because the layout of an untrusted job can be too large.
     public override string ToString() => $"{Job}";
 
+    // Returns null if the earlier weights do not fit this job, an empty string if they fit as they are, and otherwise
+    // the JSON of the earlier model, whose design this job adopts.
     private string? InheritModel(JobResult earlier)
     {
         if (earlier is not { WeightsSha256: not null, Model: { } description })
@@ -327,8 +330,8 @@ public sealed record TrainingJob(
         var trained = ModelJson.Read(description);
         if (IsDecided && trained.HasWeightsOf(Model))
             return "";
-        var fits = CanAdopt(trained.Design) && trained.HasWeightsOf(Model.With(trained.Design));
-        return fits ? ModelJson.Describe(trained).ToJsonString() : null;
+        var isCompatible = CanAdopt(trained.Design) && trained.HasWeightsOf(Model.With(trained.Design));
+        return isCompatible ? ModelJson.Describe(trained).ToJsonString() : null;
     }
 
     private string DescribeWork()

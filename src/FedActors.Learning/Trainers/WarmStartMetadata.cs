@@ -10,7 +10,7 @@ namespace FedActors.Learning.Trainers;
 /// <summary>What a job takes from an earlier one beside its weights. <see cref="JobStart.Inherited"/> has it as text.
 /// </summary>
 /// <param name="Model">The description of a model, or a score. Empty if the job needs none.</param>
-/// <param name="Patients">Those who trained that model; null if nothing says who they are.</param>
+/// <param name="Patients">The patients on whom that model was trained; null if they are unknown.</param>
 internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patients)
 {
     /// <summary>What a job has inherited. A job that starts from none has no model and no patients.</summary>
@@ -31,10 +31,15 @@ internal sealed record WarmStartMetadata(string Model, SelectedPatients? Patient
         }
     }
 
-    /// <summary>The text for a job that takes this model from that result; null if there is no model.</summary>
-    public static string? Write(string? model, JobResult? earlier) => model is null
-        ? null
-        : JsonSerializer.Serialize(new WarmStartMetadata(model, earlier is null ? null : SelectedPatients.Of(earlier)));
+    /// <summary>Serializes a model with the patient selection of the earlier result; null if there is no
+    /// model.</summary>
+    public static string? Write(string? model, JobResult? earlier)
+    {
+        if (model is null)
+            return null;
+        var patients = earlier is null ? null : SelectedPatients.Of(earlier);
+        return JsonSerializer.Serialize(new WarmStartMetadata(model, patients));
+    }
 
     internal static FaultException Refuse(string what) => SettingFault.Refuse(JobFaults.OfferNotSigned, "start-from",
         what, "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");

@@ -18,7 +18,8 @@ using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>Checks whether the training of a job goes well, and says what to do if not.</summary>
+/// <summary>Derives warnings about divergence, clipped updates and uncounted patients from a training's round
+/// records.</summary>
 internal static class ConvergenceCheck
 {
     private const int MinRounds = 3;
@@ -29,7 +30,7 @@ internal static class ConvergenceCheck
     // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
     private const int DefaultCap = 4096;
 
-    /// <summary>The warnings, with the gravest first. Empty if training goes well, or if noise hides its course.
+    /// <summary>The warnings, most serious first. Empty if training goes well, or if it uses differential privacy.
     /// </summary>
     /// <param name="job">With its inputs decided.</param>
     /// <param name="rounds">The committed rounds of training, from the first on.</param>
@@ -37,11 +38,12 @@ internal static class ConvergenceCheck
     {
         if (job.IsExactFit || job.HasNoise)
             return [];
-        var course = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
+        var divergence = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
         // If a model of FedActors diverges, a larger range would make it worse.
-        var shortened = course is null || job.Model.IsScript ? CheckShortened(job, rounds) : null;
-        var uncounted = CheckCap(job, rounds) ?? CheckSkippedRows(job, rounds);
-        Fault?[] warnings = [course, shortened, CheckStatistics(job, rounds), uncounted, CheckRounding(job, rounds)];
+        var clipping = divergence is null || job.Model.IsScript ? CheckClippedUpdates(job, rounds) : null;
+        var missingWeight = CheckCap(job, rounds) ?? CheckSkippedRows(job, rounds);
+        Fault?[] warnings =
+            [divergence, clipping, CheckStatistics(job, rounds), missingWeight, CheckRounding(job, rounds)];
         return warnings.OfType<Fault>();
     }
 
@@ -50,14 +52,14 @@ internal static class ConvergenceCheck
         var failures = rounds.Sum(round => round.Failed);
         if (failures == 0)
             return null;
-        return DescribeRunaway(
+        return DescribeDivergence(
             job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
     }
 
     private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
-            return DescribeRunaway(job, $"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}.");
+            return DescribeDivergence(job, $"The training loss of a hospital was beyond {DecodedSum.MaxLoss:0e0}.");
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < MinRounds)
             return null;
@@ -70,22 +72,22 @@ internal static class ConvergenceCheck
         if (!hasRisen && !isGainLost)
             return null;
         var from = isGainLost ? lowest : first;
-        return DescribeRunaway(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
+        return DescribeDivergence(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
     }
 
-    private static Fault? CheckShortened(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckClippedUpdates(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        var shortened = rounds.Count(round => round.Shortened > 0);
-        if (shortened == 0)
+        var clippedRounds = rounds.Count(round => round.Shortened > 0);
+        if (clippedRounds == 0)
             return null;
-        var what = $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
+        var what = $"In {clippedRounds:#,0} of {rounds.Count:#,0} rounds an update was longer than "
             + "job.secure-aggregation.range and was shortened. "
-            + $"Beyond the range: {NameTensors(job, rounds, areStatistics: false)}.";
+            + $"Beyond the range: {FormatOutOfRangeTensors(job, rounds, areStatistics: false)}.";
         if (job.Model.IsScript)
             return new Fault(TrainingFaults.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
                     + "the script's inputs, or raise job.secure-aggregation.range.");
-        if (rounds.Count < MinRounds || shortened <= rounds.Count / 2)
+        if (rounds.Count < MinRounds || clippedRounds <= rounds.Count / 2)
             return null;
         return new Fault(TrainingFaults.UpdatesShortened, what, "job.training",
             $"{DivergenceAdvice.Checks} 3. Only if both are right, raise job.secure-aggregation.range.");
@@ -93,7 +95,7 @@ internal static class ConvergenceCheck
 
     private static Fault? CheckStatistics(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        var names = NameTensors(job, rounds, areStatistics: true);
+        var names = FormatOutOfRangeTensors(job, rounds, areStatistics: true);
         if (names.Length == 0)
             return null;
         return new Fault(TrainingFaults.StatisticsBeyondRange,
@@ -106,8 +108,8 @@ internal static class ConvergenceCheck
         if (job.Job.Participation.Fraction < 1)
             return null;
         var cap = job.SecureAggregation.WeightCap;
-        var counted = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
-        return cap >= DefaultCap && counted > cap && counted < 0.99 * job.Patients
+        var countedWeight = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
+        return cap >= DefaultCap && countedWeight > cap && countedWeight < 0.99 * job.Patients
             ? new Fault(TrainingFaults.WeightCapped,
                 $"No round counted all of the job's {job.Patients:#,0} patients. Probably a "
                     + $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then "
@@ -121,11 +123,11 @@ internal static class ConvergenceCheck
         if (!job.Model.IsNetwork || job.Job.Patients > 0 || job.Job.Participation.Fraction < 1)
             return null;
         var complete = rounds.Where(round => round is { Dropped.IsEmpty: true, Failed: 0 });
-        if (complete.Min(round => (long?)round.TotalWeight) is not { } counted || counted >= job.Patients)
+        if (complete.Min(round => (long?)round.TotalWeight) is not { } countedWeight || countedWeight >= job.Patients)
             return null;
-        var orCap = counted >= job.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
+        var orCap = countedWeight >= job.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
         return new Fault(AnalysisFaults.RowsLeftOut,
-            $"A round left out up to {Math.Ceiling(100 - 100.0 * counted / job.Patients):0} % of the rows, because "
+            $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / job.Patients):0} % of the rows, because "
             + $"their loss or gradient was not finite{orCap}.", "job.model",
             "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
     }
@@ -135,7 +137,7 @@ internal static class ConvergenceCheck
     {
         if (job.Model.IsBuiltIn)
             return null;
-        var step = rounds.Select(round => MeasureRoundingStep(job, round)).DefaultIfEmpty().Max();
+        var step = rounds.Select(round => ComputeRoundingStep(job, round)).DefaultIfEmpty().Max();
         if (step <= MaxRoundingStep)
             return null;
         return new Fault(TrainingFaults.UpdatesRounded,
@@ -145,7 +147,7 @@ internal static class ConvergenceCheck
     }
 
     // The step of a hospital with the round's average weight.
-    private static double MeasureRoundingStep(TrainingJob job, RoundRecord round)
+    private static double ComputeRoundingStep(TrainingJob job, RoundRecord round)
     {
         var cohort = round.Included.Length + round.Dropped.Length;
         var encoding = TrainingEncoding.Choose(job, cohort);
@@ -153,16 +155,17 @@ internal static class ConvergenceCheck
     }
 
     // Empty if no tensor of this kind exceeded its range.
-    private static string NameTensors(TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
+    private static string FormatOutOfRangeTensors(
+        TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
     {
-        var beyond = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
+        var outOfRangeTensors = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
         var names = job.Model.Layout.Tensors
-            .Where(tensor => tensor.IsStatistic == areStatistics && beyond.Contains(tensor.Name))
+            .Where(tensor => tensor.IsStatistic == areStatistics && outOfRangeTensors.Contains(tensor.Name))
             .Select(tensor => $"'{UntrustedText.Safe(tensor.Name)}'").ToList();
         return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? " and others" : "");
     }
 
-    private static Fault DescribeRunaway(TrainingJob job, string what) => job.Model.IsScript
+    private static Fault DescribeDivergence(TrainingJob job, string what) => job.Model.IsScript
         ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.run", DivergenceAdvice.ChecksOfScripts)
         : new Fault(
             TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", DivergenceAdvice.Checks);

@@ -1,7 +1,7 @@
-//  What the sum before the training decides
+//  Feature standardisation, from the secure sum that precedes training
 //      A column of the design matrix gets its mean as centre, and its standard deviation as scale. A column of 0 and 1
 //      stays as it is.
-//  Inputs:   the mean stands for a missing number, and a further term marks it if enough patients have one. A constant
+//  Inputs:   missing numbers are imputed with the mean, and get an indicator term if they are frequent. A constant
 //            input is left out. A formula keeps its terms, and its fit reports a constant one as aliased.
 
 using System.Runtime.CompilerServices;
@@ -18,18 +18,18 @@ using FedActors.Tables.Patients;
 namespace FedActors.Learning.Training;
 
 /// <summary>The sums over the columns of a design matrix and over its target, and what follows from them.</summary>
-/// <param name="open">With its terms and levels, but without markers and features.</param>
-internal sealed class FeatureMoments(ModelDesign open)
+/// <param name="draft">The design with its terms and levels, but without missing-value indicators and scaling.</param>
+internal sealed class FeatureMoments(ModelDesign draft)
 {
     // A term marks the missing values of an input only if at least this many patients have one.
-    private const int EnoughMissing = 10;
+    private const int MinMissingForIndicator = 10;
 
     // A hospital computes this many cells of the matrix at once.
     private const int CellsAtOnce = 1 << 21;
 
-    private readonly Design _design = open.Matrix.Design;
+    private readonly Design _design = draft.Matrix.Design;
     private readonly Variable[] _inputs =
-        open.FillsMissing && !open.HasFixedTerms ? [.. open.Matrix.Asked.Variables] : [];
+        draft.FillsMissing && !draft.HasFixedTerms ? [.. draft.Matrix.Asked.Variables] : [];
 
     /// <summary>The patients who lack each input, then the sums of each column, and then those of the target.</summary>
     public int Length => _inputs.Length + (_design.Columns.Length + 1) * ColumnSums.Length;
@@ -41,26 +41,29 @@ internal sealed class FeatureMoments(ModelDesign open)
         var sums = new ColumnSums[width + 1];
         foreach (var rows in records.InTableOrder.Rows.Chunk(1 + CellsAtOnce / width))
             ColumnSums.Add(_design.Evaluate(new PatientRecords(records.Table, rows, rows)), sums.AsSpan(..width));
-        var unscaled = open.Target with { Centre = 0, Scale = 1 };
+        var unscaled = draft.Target with { Centre = 0, Scale = 1 };
         ColumnSums.Add(unscaled.ReadOutcomes(records, "job.target").Labels, sums.AsSpan(width));
-        var lacking = _inputs.Select(one => records.Keep(Array.ConvertAll(one.Value.Evaluate(records), double.IsNaN)));
-        return [.. lacking.Select(missing => missing.Count), .. sums.SelectMany(column => column.ToNumbers())];
+        var missingRecords =
+            _inputs.Select(one => records.Keep(Array.ConvertAll(one.Value.Evaluate(records), double.IsNaN)));
+        return [.. missingRecords.Select(missing => missing.Count), .. sums.SelectMany(column => column.ToNumbers())];
     }
 
-    /// <summary>The decided design.</summary>
+    /// <summary>Completes the design from the totals: drops constant inputs, adds missing-value indicators, and scales
+    /// the features.</summary>
     /// <param name="notes">Receives one for each input that is left out.</param>
     /// <exception cref="FaultException">FA-2005, FA-2012: the target or all inputs have only one value.</exception>
     public ModelDesign Decide(double[] totals, JobContext job, List<ChangeNote> notes)
     {
         var summaries = totals[_inputs.Length..].Chunk(ColumnSums.Length).Select(ColumnSums.Read).ToList();
         var columns = _design.Columns.Zip(summaries).ToLookup(one => one.First.Term!.Name, one => one.Second);
-        var design = open with { Target = DecideTarget(summaries[^1]) };
+        var design = draft with { Target = DecideTarget(summaries[^1]) };
         foreach (var (input, missing) in _inputs.Zip(totals))
         {
             var name = input.Value.Column!.Name;
             // A category that has lost small levels stays, because it still selects the patients.
-            var selects = open.Categories.Any(category => category.Name == input.Name && !category.Small.IsEmpty);
-            if (!selects && columns[input.Name].All(column => column.IsConstant))
+            var excludesPatients =
+                draft.Categories.Any(category => category.Name == input.Name && !category.Small.IsEmpty);
+            if (!excludesPatients && columns[input.Name].All(column => column.IsConstant))
             {
                 var rows = summaries[^1].Known;
                 // The advice depends on the value, which a small group must not reveal.
@@ -68,7 +71,7 @@ internal sealed class FeatureMoments(ModelDesign open)
                 notes.Add(new ChangeNote(ExplainConstant(name, missing, rows, advice), [name]));
                 design = design with { Inputs = design.Inputs.Remove(name) };
             }
-            else if (missing >= Math.Max(EnoughMissing, job.MinimumCount))
+            else if (missing >= Math.Max(MinMissingForIndicator, job.MinimumCount))
             {
                 design = design with { Marked = design.Marked.Add(input.Name) };
             }
@@ -84,7 +87,7 @@ internal sealed class FeatureMoments(ModelDesign open)
         return design with { Features = [.. features] };
     }
 
-    // A marker has no summary.
+    // The summary is null for a missing-value indicator.
     private static Feature Scale(string name, ColumnSummary? column) => column switch
     {
         null => new Feature(name),
@@ -96,7 +99,7 @@ internal sealed class FeatureMoments(ModelDesign open)
     private string AdviseOnEmpty(Variable constant, IEnumerable<ColumnSummary> columns)
     {
         var values = constant.HasLevels
-            ? [open.Matrix.NameReference(constant)]
+            ? [draft.Matrix.NameReference(constant)]
             : columns.Select(column => FormattableString.Invariant($"{column.Mean}"));
         return ColumnChecks.TickAdvice(constant.Value.Column!.Name, values);
     }
@@ -107,7 +110,7 @@ internal sealed class FeatureMoments(ModelDesign open)
             return $"'{input}' has no value in the rows that have a target. It is not an input. If the values of a "
                 + "patient are in several rows, let the query make one row of them: SELECT id AS patient, max(age) AS "
                 + "age, max(died) AS died FROM ... GROUP BY id.";
-        if (missing >= EnoughMissing)
+        if (missing >= MinMissingForIndicator)
             return $"'{input}' has one value for some patients, and is empty for the others. It is not an input."
                 + advice;
         return $"'{input}' has the same value for all patients. It is not an input.";
@@ -115,7 +118,7 @@ internal sealed class FeatureMoments(ModelDesign open)
 
     private TargetPlan DecideTarget(ColumnSummary labels)
     {
-        var target = open.Target;
+        var target = draft.Target;
         if (target.Kind == OutcomeKind.Nothing)
             return target;
         if (target.Kind == OutcomeKind.Survival ? labels.Mean == 0 : labels.Deviation == 0)
@@ -143,7 +146,7 @@ internal sealed class FeatureMoments(ModelDesign open)
     {
         private const int MomentsAt = 2;
 
-        private long _known;
+        private long _count;
         private long _notBinary;
         private DoubleDoubleSum _sum;
         private DoubleDoubleSum _squares;
@@ -160,7 +163,7 @@ internal sealed class FeatureMoments(ModelDesign open)
                 if (double.IsNaN(value))
                     continue;
                 ref var column = ref columns[at % columns.Length];
-                column._known++;
+                column._count++;
                 column._notBinary += value is 0 or 1 ? 0 : 1;
                 column._sum.Add(value);
                 column._squares.AddSquare(value);
@@ -178,7 +181,7 @@ internal sealed class FeatureMoments(ModelDesign open)
         {
             var moments = new double[MomentSums.Length];
             MomentSums.Write(_sum, _squares, moments);
-            return [_known, _notBinary, .. moments];
+            return [_count, _notBinary, .. moments];
         }
     }
 }

@@ -11,11 +11,12 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>One sum gives the centres, scales and fills of a design matrix. A decided job needs none.</summary>
+/// <summary>One secure sum gives the centre, the scale and the imputation value of each feature. A job whose design is
+/// already complete skips it.</summary>
 /// <param name="formula">Without its small groups. Null for a script or a network.</param>
 internal sealed class FeatureScalingStage(TrainingJob job, CohortCountStage cohort, Formula? formula) : IAnalysis
 {
-    private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _questions = [];
+    private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _momentsCache = [];
 
     public AnalysisLimits Limits { get; } = job.IsDecided ? new(0) : new(MaxRounds: 1) { Sums = [MomentSums.Sums] };
 
@@ -25,9 +26,10 @@ internal sealed class FeatureScalingStage(TrainingJob job, CohortCountStage coho
     public AnalysisState Start(AnalysisState before)
     {
         var counts = cohort.Read(before);
-        var small = new SmallCounts(job.Job.MinimumCount);
+        var smallCounts = new SmallCounts(job.Job.MinimumCount);
         return before.With(new PreparedInputs(
-            (long)counts.Used, (long)counts.Rows, small.IsSmall(counts.HeldOut), small.IsSmall(counts.Validation))
+            (long)counts.Used, (long)counts.Rows, smallCounts.IsSmall(counts.HeldOut),
+            smallCounts.IsSmall(counts.Validation))
         {
             Design = job.IsDecided && formula is not null ? job.Model.Design.LeaveOutSmallGroups(formula) : null,
             RareGroup = counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
@@ -38,25 +40,26 @@ internal sealed class FeatureScalingStage(TrainingJob job, CohortCountStage coho
     {
         if (job.IsDecided || state.Sums > 0)
             return null;
-        var moments = Plan(state);
-        var question = TableQuestion.AskForCounts(moments.Length, own => moments.Sum(cohort.Selection.Apply(own)));
+        var moments = GetMoments(state);
+        var question =
+            TableQuestion.AskForCounts(moments.Length, patients => moments.Sum(cohort.Selection.Apply(patients)));
         return job.Ask("prepare", question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var notes = new List<ChangeNote>();
-        var decided = Plan(state).Decide([.. sum.Totals], job.Job, notes);
-        if (decided.Matrix.HasNoTerms && decided.Files.IsEmpty)
+        var design = GetMoments(state).Decide([.. sum.Totals], job.Job, notes);
+        if (design.Matrix.HasNoTerms && design.Files.IsEmpty)
             notes.Add(new ChangeNote("No input is left, so the model predicts the same for all patients.", []));
-        return state.With(state.Find<PreparedInputs>()! with { Design = decided, Notes = [.. notes] });
+        return state.With(state.Find<PreparedInputs>()! with { Design = design, Notes = [.. notes] });
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => state.Find<PreparedInputs>()!.Notes
         .Aggregate(result, (soFar, note) => soFar.Warn(AnalysisFaults.InputsChanged, note.Text, note.Variables));
 
-    // Every hospital of a simulation asks.
-    private FeatureMoments Plan(AnalysisState state) => _questions.GetValue(state.Find<PreparedInputs>()!,
+    // Cached, because every hospital of a simulation needs the same object.
+    private FeatureMoments GetMoments(AnalysisState state) => _momentsCache.GetValue(state.Find<PreparedInputs>()!,
         _ => new FeatureMoments(ChooseTerms(state)));
 
     private ModelDesign ChooseTerms(AnalysisState state) =>

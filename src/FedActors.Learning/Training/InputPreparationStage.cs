@@ -11,50 +11,53 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>
-/// The first sums of a training without differential privacy. As in a regression, they count the patients, keep small
-/// groups out of the formula, and check the data. Later parts get the completed job from <see cref="JobIn"/>.
-/// </summary>
+/// <summary>The first secure sums of a training without differential privacy. As in a regression, they count the
+/// patients, remove small groups from the formula, and check the data. Later stages get the completed job from
+/// <see cref="JobIn"/>.</summary>
 internal sealed class InputPreparationStage(TrainingJob job)
 {
     private readonly ConditionalWeakTable<PreparedInputs, TrainingJob> _completed = [];
 
-    private ModelDesign Asked => job.Model.Design;
+    private ModelDesign RequestedDesign => job.Model.Design;
 
-    /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
+    /// <summary>Returns the job with its completed design. The result is cached for each set of prepared
+    /// inputs.</summary>
     public TrainingJob JobIn(AnalysisState state) => _completed.GetValue(state.Find<PreparedInputs>()!, Complete);
 
     /// <param name="checksData">Whether the hospitals also compare their data.</param>
     public IAnalysis Compose(bool checksData = true) => new SmallGroupReplanning(changes =>
     {
         var formula = BindTerms()?.Change(changes);
-        var cohort = new CohortCountStage(job.Job, SelectRows(formula), ListChecked(), job.IsExactFit)
+        var cohort = new CohortCountStage(job.Job, SelectRows(formula), ListCheckedColumns(), job.IsExactFit)
         {
-            ImputesValues = Asked.FillsMissing,
-            FurtherColumns = job.Model.IsScript ? Asked.Target.Columns : [.. Asked.ListColumns()],
+            ImputesValues = RequestedDesign.FillsMissing,
+            FurtherColumns = job.Model.IsScript ? RequestedDesign.Target.Columns : [.. RequestedDesign.ListColumns()],
         };
         var scaling = new FeatureScalingStage(job, cohort, formula);
         return new CountedJob(cohort, checksData ? [new DataCheckStage(job.Job, cohort), scaling] : [scaling]);
     });
 
-    // A script has no terms, and a network can lose none. Those of an earlier model include its markers.
+    // Returns the terms to check for small groups. Null for a script, which has no terms, and for a network, whose
+    // inputs are fixed. The terms of an earlier model include its missing-value indicators.
     private Formula? BindTerms()
     {
         var dictionary = job.Job.Columns;
         if (!job.Model.IsBuiltIn)
             return null;
         if (!job.IsDecided)
-            return Asked.Bind(dictionary);
+            return RequestedDesign.Bind(dictionary);
         // The groups of a number follow from its range, which a model need not keep.
-        var columns = Asked.Columns.Select(own => own.Type == ColumnType.Number ? dictionary.Find(own.Name)! : own);
-        return (Asked with { Columns = [.. columns] }).Matrix.Formula;
+        var columns = RequestedDesign.Columns.Select(
+            column => column.Type == ColumnType.Number ? dictionary.Find(column.Name)! : column);
+        return (RequestedDesign with { Columns = [.. columns] }).Matrix.Formula;
     }
 
     private Selection SelectRows(Formula? formula)
     {
-        var target = Asked.Target;
+        var target = RequestedDesign.Target;
         var dictionary = job.Job.Columns;
-        // The design has limited the groups of a formula. Those of inputs are no more than their declarations.
+        // No limit is needed: the design has limited the groups of a formula, and plain inputs have only declared
+        // levels.
         var selection = target.SelectRows(new Selection { MaxCells = int.MaxValue }, dictionary);
         foreach (var name in target.Time.Length > 0 ? [target.Event] : target.Columns)
         {
@@ -65,11 +68,12 @@ internal sealed class InputPreparationStage(TrainingJob job)
         if (!job.Model.IsScript && !target.Columns.IsEmpty)
         {
             var fault = InputValues.DescribeUnlearnable(target.Kind!.Value, target.Name, "");
-            selection.Refuse(target.TestLearnable().Test(holds => holds == 0), "target", fault.What, fault.Fix);
+            selection.Refuse(
+                target.TestLearnable().Test(isLearnable => isLearnable == 0), "target", fault.What, fault.Fix);
         }
         if (job.IsDecided || job.Model.IsNetwork)
-            Asked.Matrix.SelectRows(selection);
-        else if (!Asked.FillsMissing)
+            RequestedDesign.Matrix.SelectRows(selection);
+        else if (!RequestedDesign.FillsMissing)
             selection.Need(formula!.Key, formula.Inputs);
         if (formula is not null)
             selection.CountTerms(formula);
@@ -77,19 +81,19 @@ internal sealed class InputPreparationStage(TrainingJob job)
     }
 
     // The warnings about a model's data name its columns in the order of a regression: filter, outcome, inputs.
-    private ImmutableArray<string> ListChecked()
+    private ImmutableArray<string> ListCheckedColumns()
     {
         if (job.Model.IsScript)
             return job.Reached.Columns;
-        string?[] outcome = [Asked.Target.Start, Asked.Target.Time, Asked.Target.Name];
-        var names = outcome.OfType<string>().Where(name => name.Length > 0).Concat(Asked.ListColumns());
+        string?[] outcome = [RequestedDesign.Target.Start, RequestedDesign.Target.Time, RequestedDesign.Target.Name];
+        var names = outcome.OfType<string>().Where(name => name.Length > 0).Concat(RequestedDesign.ListColumns());
         return AccessedColumns.Disclose(job.Job, names).Columns;
     }
 
-    private TrainingJob Complete(PreparedInputs found) => job.With(found.Design ?? Asked) with
+    private TrainingJob Complete(PreparedInputs prepared) => job.With(prepared.Design ?? RequestedDesign) with
     {
-        Patients = job.Patients > 0 ? job.Patients : found.Rows,
-        DistinctPatients = found.Patients < found.Rows ? found.Patients : 0,
-        HasSmallRoundTest = job.Evaluation.Selects ? found.HasSmallValidation : found.HasSmallTest,
+        Patients = job.Patients > 0 ? job.Patients : prepared.Rows,
+        DistinctPatients = prepared.Patients < prepared.Rows ? prepared.Patients : 0,
+        HasSmallRoundTest = job.Evaluation.Selects ? prepared.HasSmallValidation : prepared.HasSmallTest,
     };
 }

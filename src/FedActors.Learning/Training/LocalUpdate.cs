@@ -41,10 +41,10 @@ internal sealed class LocalUpdate(TrainingStep step, StepInput input)
         if (!Job.HasNoise)
             return RunWithoutDpAsync(encoded, cancellationToken);
 
-        var sums = new NoisySum(step.Noise!, Encoding.Parties, input.Noise!.Random);
+        var noisySum = new NoisySum(step.Noise!, Encoding.Parties, input.Noise!.Random);
         if (Job.Privacy.IsDistributed)
-            return ReleaseGradientSumAsync(sums, encoded, cancellationToken);
-        return RunDpSgdAsync(sums, encoded, cancellationToken);
+            return ReleaseGradientSumAsync(noisySum, encoded, cancellationToken);
+        return RunDpSgdAsync(noisySum, encoded, cancellationToken);
     }
 
     private async ValueTask<StepOutcome> RunWithoutDpAsync(Memory<byte> encoded, CancellationToken cancellationToken)
@@ -67,22 +67,22 @@ internal sealed class LocalUpdate(TrainingStep step, StepInput input)
 
     // Distributed differential privacy: one sum of clipped gradients, with this hospital's share of the noise.
     private async ValueTask<StepOutcome> ReleaseGradientSumAsync(
-        NoisySum sums, Memory<byte> encoded, CancellationToken cancellationToken)
+        NoisySum noisySum, Memory<byte> encoded, CancellationToken cancellationToken)
     {
         var sum = new long[step.Length];
         var gradients = await GetGradientsAsync(Model.Parameters.ToArray(), cancellationToken);
-        await sums.ReleaseAsync(gradients, sum, cancellationToken);
+        await noisySum.ReleaseAsync(gradients, sum, cancellationToken);
         Encoding.EncodeWhole(sum, input.Noise!.NominalPatients, encoded.Span);
-        return new StepOutcome { PatientFailure = sums.FirstFailure };
+        return new StepOutcome { PatientFailure = noisySum.FirstFailure };
     }
 
     // Several steps of DP-SGD, for which this hospital adds all of the noise.
     private async ValueTask<StepOutcome> RunDpSgdAsync(
-        NoisySum sums, Memory<byte> encoded, CancellationToken cancellationToken)
+        NoisySum noisySum, Memory<byte> encoded, CancellationToken cancellationToken)
     {
         var patients = input.Noise!.NominalPatients;
         var update = new double[Model.Length];
-        var training = new PrivateTraining(Job, sums, input.Noise.Random);
+        var training = new PrivateTraining(Job, noisySum, input.Noise.Random);
         var start = Model.Parameters.ToArray();
         var totals = await training.TrainAsync(GetGradientsAsync, patients, start, update, cancellationToken);
 
@@ -93,12 +93,12 @@ internal sealed class LocalUpdate(TrainingStep step, StepInput input)
         var outOfRange = encoder.Encode(ElementType.Float64, updateBytes, details, encoded.Span);
         AuxiliaryTotals.Encode(totals, details.Weight, Encoding, encoded.Span);
         var firstOutOfRange = Layout.NameTensors(outOfRange).FirstOrDefault();
-        return new StepOutcome { PatientFailure = sums.FirstFailure, TensorBeyond = firstOutOfRange };
+        return new StepOutcome { PatientFailure = noisySum.FirstFailure, TensorBeyond = firstOutOfRange };
     }
 
     private ValueTask<IPatientVectors> GetGradientsAsync(
-        ReadOnlyMemory<double> point, CancellationToken cancellationToken) =>
-        input.Data.SplitByPatientAsync(step.AskForGradients(point), cancellationToken);
+        ReadOnlyMemory<double> parameters, CancellationToken cancellationToken) =>
+        input.Data.SplitByPatientAsync(step.AskForGradients(parameters), cancellationToken);
 
     // Writes the update in the layout's element type.
     private async ValueTask<TrainingResult> TrainAsync(Memory<byte> update, CancellationToken cancellationToken)
@@ -120,7 +120,7 @@ internal sealed class LocalUpdate(TrainingStep step, StepInput input)
         {
             throw;
         }
-        // The values of a patient may have caused any exception.
+        // A patient's values may have caused the exception, so it is reported only through the masked failure count.
         catch (Exception e) when (Job.Model.IsBuiltIn)
         {
             failure = failure with { Cause = e };

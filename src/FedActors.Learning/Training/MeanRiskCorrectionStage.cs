@@ -1,6 +1,6 @@
-//  Calibration in the large, with noise
-//      The clip shortens the gradients of surprising patients, so a rare outcome gets too low a risk. Two steps of
-//      Newton's method on the intercepts make the mean predicted risk of each class equal to its share.
+//  Calibration in the large, with differential privacy
+//      Clipping shortens the gradients of badly predicted patients, so a rare outcome gets too low a risk. Two steps of
+//      Newton's method on the intercepts make the mean predicted risk of each class equal to its prevalence.
 //  Vector:   a patient adds outcome - risk for each class, and the product of her risks for each pair of classes. The
 //            products add up to the curvature. Yes or no counts as two classes.
 //  Noise:    a normal prior keeps the intercepts where the sum is mostly noise.
@@ -21,16 +21,16 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>Moves the intercepts of a model of risks. The order of the patients stays as it is.</summary>
+/// <summary>Corrects the intercepts of a risk model. The ranking of the patients does not change.</summary>
 internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
 {
     // With these weights, a patient's vector has a length of at most 1.
-    private const double ErrorWeight = 0.707;
+    private const double ResidualWeight = 0.707;
     private const double ProductWeight = 2;
 
     // In log odds, for each class.
     private const double PriorDeviation = 0.4;
-    private const double MaxMove = 0.75;
+    private const double MaxShift = 0.75;
 
     public AnalysisLimits Limits => field ??= job.Budget!.Disclose(
         "the differences of observed and predicted risks, with noise", Parts.Length, Parts.DefaultIfEmpty().Max());
@@ -56,13 +56,13 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var moves = FindMoves(sum);
+        var shifts = EstimateInterceptShifts(sum);
         var model = state.Weights.As(job.Model.Layout);
         var weights = model.Parameters.ToArray();
         var intercepts = weights.AsSpan(job.Model.FindIntercepts()!.Value);
         for (var k = 0; k < intercepts.Length; k++)
-            intercepts[k] += IsBinary ? moves[1] - moves[0] : moves[k];
-        var uncertainty = Interval.Reach * state.Find<NoisyCounts>()!.Divide(sum).Noise / ErrorWeight;
+            intercepts[k] += IsBinary ? shifts[1] - shifts[0] : shifts[k];
+        var uncertainty = Interval.Reach * state.Find<NoisyCounts>()!.Divide(sum).Noise / ResidualWeight;
         state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty));
         return state with { Weights = GlobalModel.Of(weights, model.State, job.Model.Element) };
     }
@@ -72,11 +72,11 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
         if (FindObstacle() is { } obstacle)
             return result.Warn(AnalysisFaults.NoiseCaveat,
                 $"Clipping often makes the risks too low or too high. They were not corrected, because {obstacle}.");
-        if (state.Find<MeanRisk>() is not { } found)
+        if (state.Find<MeanRisk>() is not { } meanRisk)
             return result;
         return result.Explain("Two sums with noise have moved the intercept towards the observed risk of the training "
             + "patients (calibration in the large). Because of their noise, the mean predicted risk can still be off "
-            + $"by about {Math.Ceiling(100 * found.Uncertainty):0} in 100 patients.");
+            + $"by about {Math.Ceiling(100 * meanRisk.Uncertainty):0} in 100 patients.");
     }
 
     private string? FindObstacle()
@@ -90,20 +90,21 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
 
     // A rare risk grows exponentially with its intercept, so Newton's step would overshoot. Two classes move by half of
     // the step each.
-    private static double Damp(double move) =>
-        double.CopySign(Math.Min(MaxMove, PortableMath.Log(1 + 2 * Math.Abs(move)) / 2), move);
+    private static double Damp(double shift) =>
+        double.CopySign(Math.Min(MaxShift, PortableMath.Log(1 + 2 * Math.Abs(shift)) / 2), shift);
 
-    // The errors are curvature * moves + noise. This is the posterior mean of the moves.
-    private double[] FindMoves(DecryptedSum sum)
+    // The residuals equal curvature * shifts + noise. Returns the damped posterior mean of the shifts.
+    private double[] EstimateInterceptShifts(DecryptedSum sum)
     {
         var classes = Enumerable.Range(0, Classes).ToArray();
         var curvature = ReadCurvature(sum);
-        var prior = sum.Noise / ErrorWeight / PriorDeviation;
-        var equations = new Cholesky(Square, classes, tolerance: 1e-12);
-        var right = Array.ConvertAll(classes, k => classes.Sum(j => curvature[k, j] * sum.Totals[j] / ErrorWeight));
-        return Array.ConvertAll(equations.Solve(right), Damp);
+        var prior = sum.Noise / ResidualWeight / PriorDeviation;
+        var equations = new Cholesky(GetNormalMatrixEntry, classes, tolerance: 1e-12);
+        var rightHandSide =
+            Array.ConvertAll(classes, k => classes.Sum(j => curvature[k, j] * sum.Totals[j] / ResidualWeight));
+        return Array.ConvertAll(equations.Solve(rightHandSide), Damp);
 
-        double Square(int row, int column) =>
+        double GetNormalMatrixEntry(int row, int column) =>
             classes.Sum(k => curvature[row, k] * curvature[k, column]) + (row == column ? prior * prior : 0);
     }
 
@@ -143,7 +144,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingJob job) : IAnalysis
             for (var first = 0; first < risks.Length; first++)
             {
                 var outcome = row.Outcome == first ? 1 : 0;
-                vector[first] += row.Weight * ErrorWeight * (outcome - risks[first]);
+                vector[first] += row.Weight * ResidualWeight * (outcome - risks[first]);
                 for (var second = 0; second < first; second++)
                     vector[at++] += row.Weight * ProductWeight * risks[first] * risks[second];
             }

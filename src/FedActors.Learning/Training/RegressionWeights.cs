@@ -12,7 +12,7 @@ namespace FedActors.Learning.Training;
 /// Translates between a built-in regression and the fit of its formula. The model has its weights, and then its
 /// biases, for each class. The fit has the intercept first, and compares each class with the first.
 /// </summary>
-/// <param name="target">The model learns a scaled number. The fit takes it in its own unit.</param>
+/// <param name="target">The model predicts a standardised target, but the fit uses the original unit.</param>
 internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
 {
     private int Features => layout.Tensors[0].Shape[^1];
@@ -20,7 +20,7 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     private int Columns => Intercepts + Features;
 
     // The outputs that have no parameters in the fit.
-    private int References => layout.Outcome == OutcomeKind.Class ? 1 : 0;
+    private int ReferenceClasses => layout.Outcome == OutcomeKind.Class ? 1 : 0;
 
     private double Centre => layout.Outcome == OutcomeKind.Real ? target.Centre ?? 0 : 0;
     private double Unit => layout.Outcome == OutcomeKind.Real ? target.Scale ?? 1 : 1;
@@ -51,9 +51,9 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
         var values = new double[checked(rows.Rows * Columns)];
         for (var row = 0; row < rows.Rows; row++)
         {
-            var into = values.AsSpan(row * Columns, Columns);
-            into[..Intercepts].Fill(1);
-            rows.Row(row).CopyTo(into[Intercepts..]);
+            var fitRow = values.AsSpan(row * Columns, Columns);
+            fitRow[..Intercepts].Fill(1);
+            rows.Row(row).CopyTo(fitRow[Intercepts..]);
         }
         ImmutableArray<string> names = [.. Enumerable.Repeat(DesignColumn.Intercept, Intercepts), .. rows.FeatureNames];
         var patients = rows.HasSeveralRows ? rows.UnitOfRow.ToArray() : null;
@@ -63,12 +63,12 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     /// <summary>The parameters of the fit that predict as these weights do.</summary>
     public double[] ToPoint(IReadOnlyList<double> weights)
     {
-        var point = new double[(layout.Outputs - References) * Columns];
+        var point = new double[(layout.Outputs - ReferenceClasses) * Columns];
         for (var at = 0; at < point.Length; at++)
         {
             var (block, column) = Math.DivRem(at, Columns);
-            var reference = References == 0 ? 0 : weights[Locate(output: 0, column)];
-            point[at] = Unit * (weights[Locate(References + block, column)] - reference);
+            var reference = ReferenceClasses == 0 ? 0 : weights[GetWeightIndex(output: 0, column)];
+            point[at] = Unit * (weights[GetWeightIndex(ReferenceClasses + block, column)] - reference);
         }
         if (Intercepts > 0)
             point[0] += Centre;
@@ -76,7 +76,8 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     }
 
     /// <summary>The weights that predict as these parameters do. Gives the same bits on every platform.</summary>
-    /// <param name="isPenalised">Whether the classes share each effect, so that the penalty is smallest.</param>
+    /// <param name="isPenalised">Whether to centre each feature's weights across the classes, which minimises the L2
+    /// penalty.</param>
     public double[] ToWeights(double[] point, bool isPenalised)
     {
         var weights = new double[layout.Length];
@@ -84,9 +85,9 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
         {
             var (block, column) = Math.DivRem(at, Columns);
             var centre = column < Intercepts ? Centre : 0;
-            weights[Locate(References + block, column)] = (point[at] - centre) / Unit;
+            weights[GetWeightIndex(ReferenceClasses + block, column)] = (point[at] - centre) / Unit;
         }
-        if (isPenalised && References > 0)
+        if (isPenalised && ReferenceClasses > 0)
             CentreClasses(weights);
         return weights;
     }
@@ -94,7 +95,8 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     /// <summary>The loss of the model for this loss of the fit.</summary>
     public double ScaleLoss(double loss) => loss / (Unit * Unit);
 
-    // A formula merges times that differ only by rounding. A period too short for that keeps its ends.
+    // Rounds times to ten digits, as a formula does, so that rounding errors do not break ties. A period that would
+    // become empty keeps its exact ends.
     private static Outcomes MergeTies(Outcomes outcomes)
     {
         var times = Array.ConvertAll(outcomes.Times.ToArray(), SurvivalOutcome.KeepTenDigits);
@@ -121,14 +123,14 @@ internal sealed class RegressionWeights(ModelLayout layout, TargetPlan target)
     {
         for (var column = Intercepts; column < Columns; column++)
         {
-            int[] indices = [.. Enumerable.Range(0, layout.Outputs).Select(output => Locate(output, column))];
+            int[] indices = [.. Enumerable.Range(0, layout.Outputs).Select(output => GetWeightIndex(output, column))];
             var mean = indices.Sum(index => weights[index]) / indices.Length;
             foreach (var position in indices)
                 weights[position] -= mean;
         }
     }
 
-    // The place among the weights.
-    private int Locate(int output, int column) =>
+    // The index of a coefficient in the model's vector, which holds all weights and then all biases.
+    private int GetWeightIndex(int output, int column) =>
         column < Intercepts ? layout.Outputs * Features + output : output * Features + column - Intercepts;
 }

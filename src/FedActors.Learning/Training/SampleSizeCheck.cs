@@ -7,12 +7,13 @@ using FedActors.Learning.Trainers;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>How far the patients reach.</summary>
+/// <summary>Whether a job has enough patients for its noise.</summary>
 public enum SampleSizeVerdict { TooFew, Scarce, Enough }
 
-/// <summary>The patients of a training, beside those that its noise needs.</summary>
+/// <summary>Compares a training's number of patients with the number that its differential privacy noise
+/// requires.</summary>
 /// <param name="Patients">0 if their number is unknown.</param>
-/// <param name="NoiseLength">The length of the noise of one sum that takes the whole training's budget.</param>
+/// <param name="NoiseLength">The L2 norm of the noise of one sum that takes the whole training's budget.</param>
 public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseLength)
 {
     private const double EnoughPerNoise = 30;

@@ -13,10 +13,13 @@ internal sealed record ScriptRounds(int FirstRestart, int[] Unchanged)
 {
     public static ScriptRounds None { get; } = new(FirstRestart: 0, Unchanged: []);
 
-    /// <param name="sum">Its one count is that of the hospitals whose script was restarted.</param>
-    public ScriptRounds Add(int round, DecodedSum sum) => new(
-        FirstRestart == 0 && sum.Counts[0] > 0 ? round : FirstRestart,
-        sum.Mean.IsZero ? [.. Unchanged, round] : Unchanged);
+    /// <summary>Returns this record updated with one more round.</summary>
+    /// <param name="sum">Its only count is the number of hospitals whose script was restarted.</param>
+    public ScriptRounds Add(int round, DecodedSum sum)
+    {
+        var isFirstRestart = FirstRestart == 0 && sum.Counts[0] > 0;
+        return new(isFirstRestart ? round : FirstRestart, sum.Mean.IsZero ? [.. Unchanged, round] : Unchanged);
+    }
 
     public JobResult AddWarnings(JobResult result)
     {

@@ -20,7 +20,7 @@ namespace FedActors.Learning.Training;
 /// prepare their inputs, and to evaluate the model on held-out patients.</summary>
 public sealed class TrainableModel(TrainingJob plan)
 {
-    private const double EvenOdds = 0.5;
+    private const double DefaultThreshold = 0.5;
 
     public TrainingJob Plan => plan;
 
@@ -63,14 +63,14 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>The job without the settings that decide only where it ends, and how it is evaluated.</summary>
     public static JobContext WithoutEnding(JobContext job)
     {
-        var own = new TrainKind().ReadSettings(job);
-        own = own with
+        var settings = new TrainKind().ReadSettings(job);
+        settings = settings with
         {
-            Training = own.Training with { Rounds = 0 },
+            Training = settings.Training with { Rounds = 0 },
             Times = [],
-            Evaluation = own.Evaluation with { Threshold = null, Specificity = 0 },
+            Evaluation = settings.Evaluation with { Threshold = null, Specificity = 0 },
         };
-        return job with { Settings = job.Settings.WithOwn(own) };
+        return job with { Settings = job.Settings.WithOwn(settings) };
     }
 
     /// <summary>The model with the inputs that the job's first sums will decide. The job has no noise.</summary>
@@ -93,29 +93,30 @@ public sealed class TrainableModel(TrainingJob plan)
 
     /// <summary>The model with the features that <c>dp-auto</c> has found during its run. Null if those change no
     /// row of this table, or if the algorithm finds none.</summary>
-    public TrainableModel? Refill(ModelDesign found, Table table)
+    public TrainableModel? Refill(ModelDesign estimatedDesign, Table table)
     {
         if (!plan.IsDpAuto)
             return null;
         if (plan.Model.Network is { } network)
-            return network.Terms.IsEmpty ? null : new TrainableModel(plan.With(found));
+            return network.Terms.IsEmpty ? null : new TrainableModel(plan.With(estimatedDesign));
         var rows = Enumerable.Range(0, table.Rows);
-        var fillsAny = found.Matrix.Filled.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
-        return fillsAny ? new TrainableModel(plan.With(found)) : null;
+        var imputesAny =
+            estimatedDesign.Matrix.Filled.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
+        return imputesAny ? new TrainableModel(plan.With(estimatedDesign)) : null;
     }
 
     /// <summary>The probability from which a case counts as positive.</summary>
     public double ChooseThreshold(FederatedData data)
     {
-        if (plan.Evaluation.Threshold is { } given)
-            return given;
+        if (plan.Evaluation.Threshold is { } configured)
+            return configured;
         if (Facts.Outcome != OutcomeKind.Binary)
-            return EvenOdds;
+            return DefaultThreshold;
 
-        // A job with differential privacy may not reveal the share of positives among its training patients.
+        // A job with differential privacy may not reveal the prevalence among its training patients.
         List<PatientTable> tables = plan.HasNoise ? [data.Test] : [.. data.Hospitals.Select(one => one.Train)];
-        var share = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
-        return Metric.ChooseThreshold(share);
+        var prevalence = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
+        return Metric.ChooseThreshold(prevalence);
     }
 
     /// <summary>Applies a model of FedActors.</summary>

@@ -14,38 +14,36 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>
-/// Runs the fit and the report of the analysis <c>regression</c> on the table of a training, and turns the coefficients
-/// into weights. An exact fit takes all its steps. After gradient steps, only its last step runs, and tells how far the
-/// best fit is. See Fits/ExactFit.md.
-/// </summary>
+/// <summary>Runs the fit and report of the analysis <c>regression</c> for a training job, and converts the coefficients
+/// into weights. An exact fit runs every step. After gradient descent, only the final step runs, and measures the
+/// distance to the optimum. See Fits/ExactFit.md.</summary>
 internal sealed class TrainedRegression : IAnalysis
 {
     // The sum at the estimates, and the same again if it finds patients with several rows.
     private const int SumsOfCheck = 2;
 
-    private const string NameEntryTimes = "If the rows are periods of one follow-up, name the column of their "
+    private const string EntryTimesAdvice = "If the rows are periods of one follow-up, name the column of their "
         + "beginning in target.start. If each row really begins at time 0, name a column of zeros.";
 
     private readonly TrainingJob _job;
-    private readonly Func<AnalysisState, TrainingJob> _jobIn;
+    private readonly Func<AnalysisState, TrainingJob> _getJob;
     private readonly ModelFitStage _fitting;
 
-    /// <param name="jobIn">The job with its inputs decided.</param>
+    /// <param name="getJob">The job with its inputs decided.</param>
     /// <param name="patientsPerCoefficient">For the <see cref="EventsPerVariableRule"/>; null if it does not
     /// apply.</param>
     public TrainedRegression(
-        TrainingJob job, Func<AnalysisState, TrainingJob> jobIn, int? patientsPerCoefficient = null)
+        TrainingJob job, Func<AnalysisState, TrainingJob> getJob, int? patientsPerCoefficient = null)
     {
         _job = job;
-        _jobIn = jobIn;
+        _getJob = getJob;
         var maxSums = SumsOfCheck;
         if (job.IsExactFit)
             maxSums = (PlanMethod(job.Widen().Model) with { MaxInSearch = job.Training.Rounds }).MaxSums;
 
         // Gradient steps have given their advice already.
         _fitting = new ModelFitStage(
-            job.Job, "fit", maxSums, state => FormulaIn(state).CreateInput(IsExact && state.Sums == 0));
+            job.Job, "fit", maxSums, state => GetFormula(state).CreateInput(IsExact && state.Sums == 0));
         Limits = DescribeLimits() with { PatientsPerCoefficient = patientsPerCoefficient };
     }
 
@@ -55,7 +53,7 @@ internal sealed class TrainedRegression : IAnalysis
     {
         get
         {
-            if (!MayAsk)
+            if (!CanRequestSums)
                 return default;
             var widest = _job.Widen().Model;
             var methods = ListLongestMethods(widest).ToList();
@@ -72,33 +70,34 @@ internal sealed class TrainedRegression : IAnalysis
     public IJobModel? Model => IsExact ? _job : null;
 
     private bool IsExact => _job.IsExactFit;
-    private bool MayAsk => Limits.MaxRounds > 0;
+    private bool CanRequestSums => Limits.MaxRounds > 0;
 
     public AnalysisState Start(AnalysisState before)
     {
-        if (!MayAsk)
+        if (!CanRequestSums)
             return before;
         if (!IsExact)
             return _fitting.Keep(before, AdoptWeights(before));
         if (Limits.PatientsPerCoefficient is { } min)
         {
             var patients = before.Find<PreparedInputs>()!.Patients;
-            EventsPerVariableRule.Check(FormulaIn(before).Method.Parameters, patients, min, "job.inputs");
+            EventsPerVariableRule.Check(GetFormula(before).Method.Parameters, patients, min, "job.inputs");
         }
-        return Keep(before, new double[_jobIn(before).Model.Layout.Length]);
+        return Keep(before, new double[_getJob(before).Model.Layout.Length]);
     }
 
     public Step? NextStep(AnalysisState state)
     {
-        if (!MayAsk || _fitting.Ask(state) is not { } question)
+        if (!CanRequestSums || _fitting.Ask(state) is not { } question)
             return null;
-        var decided = _jobIn(state);
+        var completedJob = _getJob(state);
         var fit = _fitting.Read(state);
         return fit.Stage switch
         {
-            FitStage.Moments => decided.Ask("moments", question) with { IsAboutFit = true },
-            FitStage.Search => decided.Ask("fit", question) with { Iteration = fit.Search!.Sums + 1, Model = decided },
-            _ => decided.Ask(state.Sums == 0 ? "check" : "errors", question) with { IsAboutFit = true },
+            FitStage.Moments => completedJob.Ask("moments", question) with { IsAboutFit = true },
+            FitStage.Search =>
+                completedJob.Ask("fit", question) with { Iteration = fit.Search!.Sums + 1, Model = completedJob },
+            _ => completedJob.Ask(state.Sums == 0 ? "check" : "errors", question) with { IsAboutFit = true },
         };
     }
 
@@ -109,26 +108,26 @@ internal sealed class TrainedRegression : IAnalysis
         if (!isSearching)
             return state;
         var fit = _fitting.Read(state);
-        var formula = FormulaIn(state);
+        var formula = GetFormula(state);
 
         // The risks of such a model would be wrong, and a warning does not travel with its weights.
         if (fit.Counts is { Overlapping: > 0, Recurring: 0 } && formula.Model.Survival is { Start: null })
             throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
                 "Patients have several rows, but the job names no entry time. So each row counts as at risk from "
                     + "time 0.",
-                "job.target.start", NameEntryTimes));
+                "job.target.start", EntryTimesAdvice));
         var weights = formula.Weights.ToWeights(fit.Search!.Point, isPenalised: formula.Method.L2 > 0);
         return Keep(state, weights) with { Loss = formula.Weights.ScaleLoss(fit.Search.MeanLoss) };
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        var decided = _jobIn(state);
-        var formula = FormulaIn(state);
-        var fit = MayAsk ? _fitting.Read(state) : AdoptWeights(state);
+        var completedJob = _getJob(state);
+        var formula = GetFormula(state);
+        var fit = CanRequestSums ? _fitting.Read(state) : AdoptWeights(state);
         if (IsExact)
-            result = result.WithWeights(decided, state.Weights);
-        result = result with { Methods = [.. result.Methods, .. DescribeFit(decided, formula, fit.Search!)] };
+            result = result.WithWeights(completedJob, state.Weights);
+        result = result with { Methods = [.. result.Methods, .. DescribeFit(completedJob, formula, fit.Search!)] };
 
         var finished = new FinishedFit(formula.Design, new Estimates(formula.Method, fit), state, HasWeights: false);
         var report = new FormulaReport(formula.Model, finished, ListRemedies(fit.Search!))
@@ -143,7 +142,7 @@ internal sealed class TrainedRegression : IAnalysis
     }
 
     public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
-        IsExact ? TrainingDiagnostics.AddTo(result, _jobIn(state), rounds) : result;
+        IsExact ? TrainingDiagnostics.AddTo(result, _getJob(state), rounds) : result;
 
     /// <summary>The checks of a regression that follow an exact fit, and a Cox model's baseline.</summary>
     internal IEnumerable<IAnalysis> ListChecks()
@@ -156,14 +155,14 @@ internal sealed class TrainedRegression : IAnalysis
         yield return baseline;
         yield return new PublicationStage(new AnalysisLimits(0), (state, result) =>
         {
-            var decided = _jobIn(state);
-            var finished = decided with { Model = decided.Model with { Baseline = baseline.Read(state) } };
+            var completedJob = _getJob(state);
+            var finished = completedJob with { Model = completedJob.Model with { Baseline = baseline.Read(state) } };
             return result.WithModel(finished).WithWeights(finished, state.Weights);
         });
 
         CheckedFit ReadFit(AnalysisState state)
         {
-            var formula = FormulaIn(state);
+            var formula = GetFormula(state);
             var coefficients = formula.Model.ListCoefficients(formula.Design);
             return new CheckedFit(_fitting.ReadInput(state)!, _fitting.Read(state), coefficients);
         }
@@ -173,17 +172,18 @@ internal sealed class TrainedRegression : IAnalysis
     /// <exception cref="ManipulatedFitException">The patients contradict the weights.</exception>
     internal void Judge(AnalysisState state, JobPatients patients)
     {
-        var formula = FormulaIn(state);
+        var formula = GetFormula(state);
         var fit = _fitting.Read(state);
         _ = formula.Method.Prepare(formula.Tabulate(patients), fit, fit.Search!.Point);
     }
 
-    // As long as the method of the model's formula, which only sums can decide.
+    // A stand-in method with the same vector lengths as the real method, which is known only after the first sums.
     private static FitMethod PlanMethod(ModelPlan model) =>
         new(new RegressionWeights(model.Layout, model.Design.Target).Likelihood) { Errors = StandardErrors.Automatic };
 
-    // A wide fit has no Hessian. But it gets one if sums remove enough inputs. Room for that would make each round of
-    // a very wide fit hundreds of times as long. So such a fit ends if it loses most of its inputs.
+    // Lists the methods that determine the longest vector. A wide fit sends no Hessian, but would if enough inputs were
+    // dropped. Reserving that space would make each round of a very wide fit hundreds of times as long, so a very wide
+    // fit fails instead if it loses most of its inputs.
     private static IEnumerable<FitMethod> ListLongestMethods(ModelPlan widest)
     {
         const int Max = Derivatives.MaxForHessian;
@@ -199,15 +199,15 @@ internal sealed class TrainedRegression : IAnalysis
 
     private CoxFit ReadCoxFit(AnalysisState state)
     {
-        var decided = _jobIn(state);
-        var weights = decided.ReadWeights(state.Weights);
+        var completedJob = _getJob(state);
+        var weights = completedJob.ReadWeights(state.Weights);
         return new CoxFit(_fitting.ReadInput(state)!, _fitting.Read(state), weights, Centre: 0)
         {
-            CentreOfRows = decided.Model.Design.PredictAtCentres(weights),
+            CentreOfRows = completedJob.Model.Design.PredictAtCentres(weights),
         };
     }
 
-    private TrainedFormula FormulaIn(AnalysisState state) => TrainedFormula.Of(_jobIn(state));
+    private TrainedFormula GetFormula(AnalysisState state) => TrainedFormula.Of(_getJob(state));
 
     private AnalysisLimits DescribeLimits()
     {
@@ -222,8 +222,8 @@ internal sealed class TrainedRegression : IAnalysis
 
     private Fit AdoptWeights(AnalysisState state)
     {
-        var formula = FormulaIn(state);
-        var point = formula.Weights.ToPoint([.. state.Weights.As(_jobIn(state).Model.Layout).Parameters]);
+        var formula = GetFormula(state);
+        var point = formula.Weights.ToPoint([.. state.Weights.As(_getJob(state).Model.Layout).Parameters]);
         var (centres, scales) = formula.Method.Scaled!;
         return new Fit(FitStage.Errors)
         {
@@ -233,17 +233,18 @@ internal sealed class TrainedRegression : IAnalysis
     }
 
     private AnalysisState Keep(AnalysisState state, double[] weights) =>
-        state with { Weights = GlobalModel.Of(weights, element: _jobIn(state).Model.Element) };
+        state with { Weights = GlobalModel.Of(weights, element: _getJob(state).Model.Element) };
 
-    private FitRemedies ListRemedies(MinimiserState minimiser) => new(
+    private FitRemedies ListRemedies(MinimiserState search) => new(
         Separation: "Leave the input out, join rare values, or set training.l2 above 0.",
-        Unfinished: minimiser.Sums >= _job.Training.Rounds
+        Unfinished: search.Sums >= _job.Training.Rounds
             ? "Raise training.rounds."
             : "Look for separation and for extreme values of the inputs, or raise training.l2.",
-        EntryTimes: NameEntryTimes,
+        EntryTimes: EntryTimesAdvice,
         PenaltyKey: "training.l2");
 
-    private IEnumerable<string> DescribeFit(TrainingJob decided, TrainedFormula formula, MinimiserState minimiserState)
+    private IEnumerable<string> DescribeFit(
+        TrainingJob completedJob, TrainedFormula formula, MinimiserState minimiserState)
     {
         var minimiser = formula.Method.Objective.IsWide ? "L-BFGS" : "Newton's method";
         if (IsExact)
@@ -251,11 +252,11 @@ internal sealed class TrainedRegression : IAnalysis
                 + "all hospitals. Every row has the same weight.";
         else
             yield return $"The model was trained with {_job.Training.Name}.";
-        if (decided.Privacy is { DerivesClip: true, HasNoise: true })
+        if (completedJob.Privacy is { DerivesClip: true, HasNoise: true })
             yield return "A patient with several rows has the same weight as a patient with one row.";
         foreach (var sentence in formula.Model.Spec.Describe(formula.Design))
             yield return sentence;
-        if (decided.Evaluation.HeldOut > 0)
+        if (completedJob.Evaluation.HeldOut > 0)
             yield return "Held-out patients are not in the fit. To fit all patients, set evaluation.held-out = 0.";
     }
 }

@@ -14,7 +14,8 @@ using FedActors.Tables.Formulas;
 
 namespace FedActors.Learning.Training;
 
-/// <summary>Derives a <see cref="TrainingJob"/> from what a job file can say. Every node does this itself.</summary>
+/// <summary>Derives a <see cref="TrainingJob"/> from a job's settings. Every node repeats this derivation, so it need
+/// not trust another node's result.</summary>
 internal static class TrainingBinder
 {
     /// <summary>The job with everything that follows from its settings, its dictionary and its start.</summary>
@@ -22,8 +23,8 @@ internal static class TrainingBinder
     public static TrainingJob Bind(TrainSettings settings, JobContext context)
     {
         var dictionary = context.Columns;
-        var job = Read(settings, context);
-        var declared = Declare(job.Model, dictionary);
+        var job = CreateJob(settings, context);
+        var declared = BindDesign(job.Model, dictionary);
         job = job with { Model = job.Model.With(declared) };
         if (job.Model.IsNetwork)
             NetworkInputs.RequireFit(job.Model, dictionary);
@@ -33,8 +34,8 @@ internal static class TrainingBinder
         job = job with { Model = job.Model with { Encoders = ListEncoders(job) } };
 
         if (job.HasNoise && !job.Model.IsScript)
-            job = AddConstants(job);
-        job = Inherit(job);
+            job = WithDataIndependentDefaults(job);
+        job = WithInheritedDesign(job);
         if (job.IsDecided)
             job = job.With(job.Model.Design);
         SettingFault.ThrowIfAny(PlanRules.FindFaults(job));
@@ -45,14 +46,14 @@ internal static class TrainingBinder
     /// <exception cref="FaultException">The settings do not fit together, whatever the dictionary says.</exception>
     public static TrainingJob Outline(TrainSettings settings, JobContext context)
     {
-        var job = Read(settings, context);
+        var job = CreateJob(settings, context);
         var hasOutcome = job.Model.Design.Target.Kind is not null;
         var faults = PlanRules.FindFaults(job);
         SettingFault.ThrowIfAny(faults.Where(fault => hasOutcome || fault.Number != TrainerFaults.MetricNotOfModel));
         return job;
     }
 
-    private static TrainingJob Read(TrainSettings settings, JobContext context)
+    private static TrainingJob CreateJob(TrainSettings settings, JobContext context)
     {
         var (inputs, target, formula) = settings.ListColumns();
         var model = settings.Model.ToPlan().With(new ModelDesign(target) { Inputs = inputs, Formula = formula });
@@ -68,7 +69,7 @@ internal static class TrainingBinder
         return model.IsDecided ? job.With(model.Design) : job;
     }
 
-    private static ModelDesign Declare(ModelPlan model, DataDictionary dictionary)
+    private static ModelDesign BindDesign(ModelPlan model, DataDictionary dictionary)
     {
         var listed = model.Design.Listed;
         var target = model.IsScript
@@ -102,7 +103,7 @@ internal static class TrainingBinder
     // A trained model has one intercept for all hospitals, and a weight for each term.
     private static Formula RequirePlainTerms(Formula formula, ModelKind kind)
     {
-        var unfit = formula switch
+        var unsupportedTerm = formula switch
         {
             { HasRandomIntercept: true } => Formula.RandomIntercept,
             { Offsets.IsEmpty: false } => "offset()",
@@ -111,8 +112,8 @@ internal static class TrainingBinder
             { HasIntercept: false } when kind != ModelKind.Cox => "0 or - 1",
             _ => null,
         };
-        return unfit is null ? formula : throw formula.Refuse(
-            $"The formula of a training cannot have {unfit}.", "Remove it, or set analysis = regression.");
+        return unsupportedTerm is null ? formula : throw formula.Refuse(
+            $"The formula of a training cannot have {unsupportedTerm}.", "Remove it, or set analysis = regression.");
     }
 
     private static ImmutableArray<EncodedColumns> ListEncoders(TrainingJob job)
@@ -123,7 +124,7 @@ internal static class TrainingBinder
         return EncodedColumns.List(reached.Select(job.Job.Columns.Find).OfType<DeclaredColumn>());
     }
 
-    private static TrainingJob AddConstants(TrainingJob job)
+    private static TrainingJob WithDataIndependentDefaults(TrainingJob job)
     {
         var scaled = DataIndependentDefaults.Scale(job.Model.Design, job.Job.Columns);
         var model = job.Model.With(scaled);
@@ -138,7 +139,7 @@ internal static class TrainingBinder
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
-    private static TrainingJob Inherit(TrainingJob job)
+    private static TrainingJob WithInheritedDesign(TrainingJob job)
     {
         var inherited = WarmStartMetadata.Read(job.Job).Model;
         if (inherited.Length == 0)
@@ -152,7 +153,8 @@ internal static class TrainingBinder
         var earlier = ReadInherited(inherited);
         if (!job.CanAdopt(earlier))
             throw WarmStartMetadata.Refuse("The inputs of the earlier model are not those that the job asks for.");
-        // dp-auto finds its fills anew, and begins at the centres. Only a network keeps all of its preparation.
+        // dp-auto estimates the imputation values again, starting from the centres. Only a network keeps the earlier
+        // ones.
         if (job.IsDpAuto && !job.Model.IsNetwork)
             earlier = earlier with { Features = [.. earlier.Features.Select(one => one with { Fill = one.Centre })] };
         return job with { Model = job.Model.With(earlier) };

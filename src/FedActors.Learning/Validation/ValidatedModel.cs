@@ -31,7 +31,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 {
     private const string Key = "model.from";
 
-    private readonly ModelPlan _described;
+    private readonly ModelPlan _describedModel;
     private readonly TrainingJob _job;
     private readonly ModelDesign _design;
     private readonly DataDictionary _dictionary;
@@ -39,40 +39,22 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public ValidatedModel(ValidateSettings settings, JobContext job)
     {
-        _described = ReadModel(settings.Model, WarmStartMetadata.Read(job).Model);
-        _job = ReadJob(settings, job, _described);
+        _describedModel = ReadModel(settings.Model, WarmStartMetadata.Read(job).Model);
+        _job = ReadJob(settings, job, _describedModel);
         _design = _job.Model.Design;
         _dictionary = job.Columns;
         _identity = job.StartWeights is { } weights
             ? $"SHA-256 {_job.Identify(weights)}"
-            : $"that of job {job.Terms.StartFrom ?? throw RefuseDamage()}";
-        SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
-        if (_job.Model.IsNetwork)
-            NetworkInputs.RequireFit(_job.Model, _dictionary);
-        if (settings.Prediction is not null)
-            throw SettingFault.Forbid("prediction", "the model predicts");
-        var predicted = _job.Model.Network?.Mask?.Column ?? Target.Name;
-        if (settings.Target is { } target && !target.Equals(predicted, StringComparison.OrdinalIgnoreCase))
-            throw SettingFault.Forbid("target", $"the model predicts '{predicted}'");
-        if (_job.ListMetrics().IsEmpty)
-            throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
-                "Declare the metrics that its script sends, as in the job that trained it.");
-
-        foreach (var input in _design.Columns)
-            RequireSameMeaning(input);
-        if (Target is { Unit: { } unit, Columns: [var measured, ..] })
-            RequireSameUnit(measured, unit);
-        foreach (var encoded in _job.Model.Encoders)
-            RequireSameEncoder(encoded);
-        if (_described.Baseline is { } baseline)
-            BaselineHazard.CheckTimes(baseline.Times, Read(Target.Time), _dictionary);
+            : $"that of job {job.Terms.StartFrom ?? throw CreateDamagedModelFault()}";
+        CheckSettings(settings);
+        CheckDictionary();
     }
 
     public OutcomeKind Outcome => _job.Model.Outcome;
 
     public TrainingJob Finished => _job;
 
-    public EvaluationGoal Goal => _job.Goal with { Baseline = _described.Baseline };
+    public EvaluationGoal Goal => _job.Goal with { Baseline = _describedModel.Baseline };
 
     public TestSubgroups Subgroups => _job.Subgroups;
 
@@ -97,7 +79,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             return null;
         var trained = ModelJson.Read(description);
         var design = trained.Design;
-        var isSame = design.Completes(_described.Design) && trained.HasWeightsOf(_described.With(design));
+        var isSame = design.Completes(_describedModel.Design) && trained.HasWeightsOf(_describedModel.With(design));
         return isSame ? WarmStartMetadata.Write(description.ToJsonString(), earlier) : null;
     }
 
@@ -117,8 +99,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
 
-    public PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest test, QueryColumns columns) =>
-        ModelQuestion.CreateTest(_job, state.Weights, test) with { Columns = columns };
+    public PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest evaluationSettings, QueryColumns columns) =>
+        ModelQuestion.CreateTest(_job, state.Weights, evaluationSettings) with { Columns = columns };
 
     public ValueRange RequireRanges()
     {
@@ -134,12 +116,13 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         var matrix = _design.Matrix;
         foreach (var input in _design.FillsMissing && !_job.Model.IsScript ? matrix.Asked.Variables : [])
         {
-            var own = input.Value.Column!;
-            if (!(_dictionary.Find(own.Name) ?? own).Values.Except(_design.ListValues(own)).Any())
+            var column = input.Value.Column!;
+            if (!(_dictionary.Find(column.Name) ?? column).Values.Except(_design.ListValues(column)).Any())
                 continue;
             var substitute = matrix.IsMarked(input) ? "missing" : $"'{matrix.NameReference(input)}'";
             result = result.Warn(AnalysisFaults.InputsChanged,
-                $"The model does not know all values of '{own.Name}'. The others count as {substitute}.", own.Name);
+                $"The model does not know all values of '{column.Name}'. The others count as {substitute}.",
+                column.Name);
         }
         result = result.WithTestedModel(_job.Identify(_job.ReadParameters(state.Weights).Hash));
         return result.Explain($"We tested a finished model ({EnumText.Of(_job.Model.Kind)}, {_identity}) without "
@@ -147,21 +130,21 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             + "the figures are too good.");
     }
 
-    // Nobody is held out, because the job tests everybody.
+    // Nobody is held out, because the job evaluates on all patients.
     private static TrainingJob ReadJob(ValidateSettings settings, JobContext job, ModelPlan model)
     {
         // Until a hospital has added the earlier job's model, a stand-in reaches the same columns.
         if (job is { Terms.StartFrom: not null, Start.Inherited: "" })
             model = model.IsScript ? model : model.With(model.Design.WithoutScaling());
         if (!model.IsDecided)
-            throw RefuseDamage();
-        var test = settings.Evaluation;
+            throw CreateDamagedModelFault();
+        var evaluationSettings = settings.Evaluation;
         var evaluation = new EvaluationPlan
         {
-            Threshold = test.Threshold,
-            Specificity = test.Specificity,
-            MinimumPatients = test.MinimumPatients,
-            Metrics = ModelRules.ListOwnMetrics(model, test.Metrics),
+            Threshold = evaluationSettings.Threshold,
+            Specificity = evaluationSettings.Specificity,
+            MinimumPatients = evaluationSettings.MinimumPatients,
+            Metrics = ModelRules.ListOwnMetrics(model, evaluationSettings.Metrics),
             Subgroups = settings.Subgroups,
             HeldOut = 0,
         };
@@ -183,12 +166,40 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         }
         catch (JsonException)
         {
-            throw RefuseDamage();
+            throw CreateDamagedModelFault();
         }
     }
 
-    private static FaultException RefuseDamage() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, Key,
+    private static FaultException CreateDamagedModelFault() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, Key,
         "The description of the model is damaged.", "Name the folder of a result.");
+
+    private void CheckSettings(ValidateSettings settings)
+    {
+        SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
+        if (_job.Model.IsNetwork)
+            NetworkInputs.RequireFit(_job.Model, _dictionary);
+        if (settings.Prediction is not null)
+            throw SettingFault.Forbid("prediction", "the model predicts");
+        var predicted = _job.Model.Network?.Mask?.Column ?? Target.Name;
+        if (settings.Target is { } target && !target.Equals(predicted, StringComparison.OrdinalIgnoreCase))
+            throw SettingFault.Forbid("target", $"the model predicts '{predicted}'");
+        if (_job.ListMetrics().IsEmpty)
+            throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
+                "Declare the metrics that its script sends, as in the job that trained it.");
+    }
+
+    // The dictionary must declare each column with the type, unit and encoder that it had in training.
+    private void CheckDictionary()
+    {
+        foreach (var input in _design.Columns)
+            RequireSameMeaning(input);
+        if (Target is { Unit: { } unit, Columns: [var measured, ..] })
+            RequireSameUnit(measured, unit);
+        foreach (var encoded in _job.Model.Encoders)
+            RequireSameEncoder(encoded);
+        if (_describedModel.Baseline is { } baseline)
+            BaselineHazard.CheckTimes(baseline.Times, Read(Target.Time), _dictionary);
+    }
 
     private void AddTarget(Selection selection)
     {
@@ -222,9 +233,10 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
             return;
         }
         var declared = Declare(input.Name);
-        // An input fills a new value, with a warning. A comparison would silently be false for it.
-        var takesValues = _design.Inputs.Contains(input.Name) || !declared.Values.Except(input.Values).Any();
-        var values = takesValues ? declared.Values : input.Values;
+        // A plain input may get new levels, which are imputed with a warning. In a formula, a comparison would
+        // silently be false for a new level.
+        var acceptsDeclaredValues = _design.Inputs.Contains(input.Name) || !declared.Values.Except(input.Values).Any();
+        var values = acceptsDeclaredValues ? declared.Values : input.Values;
         ColumnSemantics.Of(declared with { Type = input.Type, Unit = input.Unit, Values = values })
             .RequireSame(declared);
     }

@@ -36,7 +36,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
     private readonly ImmutableArray<string> _classes;
     private readonly string _text;
 
-    // One for each class but the first, and else only one.
+    // For classes, the logit of each class but the first. Otherwise a single prediction.
     private readonly Expression[] _predictions;
     private readonly ImmutableArray<ColumnSemantics> _columns;
 
@@ -71,11 +71,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         _predictions = Array.ConvertAll(parts, part => ExpressionText.Read(part, "prediction", dictionary));
         _text = _classes.IsEmpty ? _predictions[0].Name : ExpressionText.Normalise(prediction);
         Subgroups = new TestSubgroups(settings.Subgroups, ValidateSettings.SubgroupsKey, job, TargetColumns);
-        if (_predictions.Any(part => part.Kind == ValueKind.Category))
-            throw SettingFault.Forbid("prediction", $"'{_text}' is a category, and no risk or number");
-        if (_classes.IsEmpty && _target is { Kind: ValueKind.Category, Levels.Length: not 2 })
-            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "target", $"'{_target.Name}' has not two values.",
-                $"Say which value is predicted: target = \"{_target.Name} == 'VALUE'\".");
+        CheckValueKinds();
     }
 
     public TrainingJob? Finished => null;
@@ -168,7 +164,8 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
             + "was derived from these patients, the figures are too good.");
     }
 
-    // Before a hospital has added the earlier job's score, a stand-in reaches the same columns.
+    // Fills in the score of the earlier job. Until a hospital has supplied that score, uses a placeholder expression
+    // that reads the same columns.
     private static ValidateSettings AddEarlierScore(ValidateSettings settings, JobContext job)
     {
         if (job.Terms.StartFrom is null || settings.PredictionColumns.IsEmpty)
@@ -179,11 +176,11 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
             return settings with { Prediction = score.Prediction, Baseline = score.Baseline, Classes = score.Classes };
         }
         var terms = settings.PredictionColumns.Select(column => $"is.na({Syntax.QuoteName(column.Name)})");
-        var standIn = $"plogis({string.Join(" + ", terms)})";
-        ParsingBudget.Reserve(2.0 * sizeof(char) * standIn.Length * (settings.Classes?.Length ?? 1));
+        var placeholder = $"plogis({string.Join(" + ", terms)})";
+        ParsingBudget.Reserve(2.0 * sizeof(char) * placeholder.Length * (settings.Classes?.Length ?? 1));
         if (settings.Classes is { } classes)
-            standIn = $"{Score.Several}({string.Join(", ", classes.Skip(1).Select(_ => standIn))})";
-        return settings with { Prediction = standIn };
+            placeholder = $"{Score.Several}({string.Join(", ", classes.Skip(1).Select(_ => placeholder))})";
+        return settings with { Prediction = placeholder };
     }
 
     private static FaultException RefuseDamage() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, "model.from",
@@ -198,10 +195,19 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
             return parts[0];
         return [.. Enumerable.Range(0, records.Rows.Length).SelectMany(row =>
         {
-            double[] scores = [0, .. parts.Select(part => part[row])];
-            StableMath.Softmax(scores);
-            return scores;
+            double[] logits = [0, .. parts.Select(part => part[row])];
+            StableMath.Softmax(logits);
+            return logits;
         })];
+    }
+
+    private void CheckValueKinds()
+    {
+        if (_predictions.Any(part => part.Kind == ValueKind.Category))
+            throw SettingFault.Forbid("prediction", $"'{_text}' is a category, and no risk or number");
+        if (_classes.IsEmpty && _target is { Kind: ValueKind.Category, Levels.Length: not 2 })
+            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "target", $"'{_target.Name}' has not two values.",
+                $"Say which value is predicted: target = \"{_target.Name} == 'VALUE'\".");
     }
 
     private void CheckBaseline()
@@ -224,12 +230,12 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
     }
 
     // An undeclared column is no fault here, because the job may name another target.
-    private static void RequireSameMeaning(ImmutableArray<ColumnSemantics> meanings, DataDictionary dictionary)
+    private static void RequireSameMeaning(ImmutableArray<ColumnSemantics> columnSemantics, DataDictionary dictionary)
     {
-        foreach (var meaning in meanings)
+        foreach (var semantics in columnSemantics)
         {
-            if (dictionary.Find(meaning.Name) is { } declared)
-                meaning.RequireSame(declared);
+            if (dictionary.Find(semantics.Name) is { } declared)
+                semantics.RequireSame(declared);
         }
     }
 }

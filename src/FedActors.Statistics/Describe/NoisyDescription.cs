@@ -16,8 +16,8 @@ namespace FedActors.Statistics.Describe;
 /// <see cref="NoisyColumn"/> in her group. The columns share the budget equally.</summary>
 internal sealed class NoisyDescription
 {
-    // A mean or a share needs so many times the noise of its patients.
-    private const double PatientsPerNoise = 5;
+    // A mean or a proportion is published only if its patient count is this many standard deviations of the noise.
+    private const double MinSignalToNoise = 5;
 
     // With a usual range of eight standard deviations, a mean's noise equals its sampling error at so many patients for
     // each unit of a cell's variance.
@@ -45,7 +45,7 @@ internal sealed class NoisyDescription
             selection.Need("by", _by.Value);
         }
         var budget = RepeatedSum.PlanBudget(inputs.Job);
-        _cohort = new NoisyCohort(inputs.Job, selection, budget, MeasureNeed, inputs.Reached.Columns)
+        _cohort = new NoisyCohort(inputs.Job, selection, budget, GetRequiredSampleSize, inputs.Reached.Columns)
         {
             Columns = new(inputs.Job)
             {
@@ -89,13 +89,13 @@ internal sealed class NoisyDescription
             : throw SettingFault.Forbid(
                 "by", $"'{by.Name}' is no boolean, and no category of up to eight values");
 
-    private RequiredSampleSize MeasureNeed(double noise)
+    private RequiredSampleSize GetRequiredSampleSize(double noise)
     {
         var hasNumbers = _columns.Any(column => column.Range is not null);
         var variance = noise * noise * _columns.Length;
-        var ofGroup = Math.Max(variance * (hasNumbers ? PatientsPerVariance : 2), 10 * Math.Sqrt(variance));
+        var patientsPerGroup = Math.Max(variance * (hasNumbers ? PatientsPerVariance : 2), 10 * Math.Sqrt(variance));
         return new RequiredSampleSize(
-            "for a noise that is smaller than the sampling error", Groups * ofGroup, Events: 0);
+            "for a noise that is smaller than the sampling error", Groups * patientsPerGroup, Events: 0);
     }
 
     private JobResult Publish(AnalysisState state, JobResult result)
@@ -126,15 +126,17 @@ internal sealed class NoisyDescription
         var byGroup = totals.Values.Select(total => total / Weight).Chunk(GroupLength).ToList();
         var noise = totals.Noise / Weight;
         double[] all = [.. Enumerable.Range(0, GroupLength).Select(cell => byGroup.Sum(cells => cells[cell]))];
-        var named = (_by?.Levels ?? []).Zip(byGroup, (level, cells) => Read($"{_by!.Name}={level}", cells, noise));
-        return [Read("all", all, noise * Math.Sqrt(Groups)), .. named];
+        var namedGroups = (_by?.Levels ?? [])
+            .Zip(byGroup, (level, cells) => Read($"{_by!.Name}={level}", cells, noise));
+        return [Read("all", all, noise * Math.Sqrt(Groups)), .. namedGroups];
 
-        Group Read(string name, double[] cells, double ofCell)
+        Group Read(string name, double[] cells, double cellNoise)
         {
-            var rest = new Queue<double>(cells);
+            var remainingCells = new Queue<double>(cells);
             var columns =
-                _columns.Select(column => Enumerable.Range(0, column.Cells).Select(_ => rest.Dequeue()).ToArray());
-            return new Group(name, [.. columns], ofCell);
+                _columns.Select(
+                    column => Enumerable.Range(0, column.Cells).Select(_ => remainingCells.Dequeue()).ToArray());
+            return new Group(name, [.. columns], cellNoise);
         }
     }
 
@@ -167,42 +169,45 @@ internal sealed class NoisyDescription
 
         public void AddColumn(NoisyColumn column, int index)
         {
-            var before = Rows.Count;
+            var firstRow = Rows.Count;
             if (column.Range is { } range)
             {
-                AddEstimate(column.Name, "", "mean", range, group => Measure(group, column.MeasureMean));
-                AddRow(column.Name, "", "deviation", group => Measure(group, column.MeasureDeviation) ?? double.NaN);
+                AddEstimate(column.Name, "", "mean", range, group => EstimateIfReliable(group, column.MeasureMean));
+                AddRow(column.Name, "", "deviation", group =>
+                    EstimateIfReliable(group, column.MeasureDeviation) ?? double.NaN);
             }
             foreach (var (cell, level) in column.Levels.Index().Skip(column.Value.Kind == ValueKind.Boolean ? 1 : 0))
                 AddEstimate(column.Name, level, "share", ValueRange.YesOrNo,
-                    group => Measure(group, (known, noise) => NoisyEstimate.MeasureShare(known, cell, noise)));
-            if (Rows.Skip(before).Any(row => row.Figures.Contains(double.NaN)))
+                    group => EstimateIfReliable(
+                        group, (observedCells, noise) => NoisyEstimate.MeasureShare(observedCells, cell, noise)));
+            if (Rows.Skip(firstRow).Any(row => row.Figures.Contains(double.NaN)))
                 Hidden.Add(column.Name);
             AddRow(column.Name, "", "missing", group => cohort.Show(group.Columns[index][^1], group.Noise));
 
-            T? Measure<T>(Group group, Func<double[], double, T> measure) where T : struct
+            T? EstimateIfReliable<T>(Group group, Func<double[], double, T> estimator) where T : struct
             {
-                var known = group.Columns[index][..^1];
-                var min = Math.Max(cohort.Job.MinimumCount, PatientsPerNoise * group.Noise * Math.Sqrt(known.Length));
-                return known.Sum() < min ? null : measure(known, group.Noise);
+                var observedCells = group.Columns[index][..^1];
+                var min =
+                    Math.Max(cohort.Job.MinimumCount, MinSignalToNoise * group.Noise * Math.Sqrt(observedCells.Length));
+                return observedCells.Sum() < min ? null : estimator(observedCells, group.Noise);
             }
         }
 
         private void AddEstimate(
-            string column, string value, string statistic, ValueRange range, Func<Group, NoisyEstimate?> measure)
+            string column, string value, string statistic, ValueRange range, Func<Group, NoisyEstimate?> estimator)
         {
-            AddRow(column, value, statistic, group => Limit(group).Value);
-            AddRow(column, value, $"{statistic} low", group => Limit(group).Low);
-            AddRow(column, value, $"{statistic} high", group => Limit(group).High);
+            AddRow(column, value, statistic, group => GetClampedEstimate(group).Value);
+            AddRow(column, value, $"{statistic} low", group => GetClampedEstimate(group).Low);
+            AddRow(column, value, $"{statistic} high", group => GetClampedEstimate(group).High);
             var name = value.Length > 0 ? $"{column} = {value}" : column;
             foreach (var group in groups)
             {
-                if (measure(group) is { } estimate)
+                if (estimator(group) is { } estimate)
                     Shown.Add(new NamedEstimate($"{name}, {group.Name}", estimate));
             }
 
-            (double Value, double Low, double High) Limit(Group group) =>
-                measure(group)?.Limit(range) ?? (double.NaN, double.NaN, double.NaN);
+            (double Value, double Low, double High) GetClampedEstimate(Group group) =>
+                estimator(group)?.Limit(range) ?? (double.NaN, double.NaN, double.NaN);
         }
     }
 

@@ -3,29 +3,36 @@ using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Describe;
 
-/// <summary>The third sum's figures for one column of numbers.</summary>
-/// <param name="ByGroup">Null for a group without such figures.</param>
+/// <summary>The refined quartiles and moments of a numeric column, from the third secure sum.</summary>
+/// <param name="ByGroup">Null for a group without these statistics.</param>
 public sealed record RefinedColumn(ColumnHistogram Histogram, NumberSummary?[] ByGroup, NumberSummary? All)
 {
     /// <summary>The column with the better quartiles of the third sum.</summary>
     public ColumnDescription Describe()
     {
         var column = Histogram.Describe();
-        var quartiles = column.Quantiles[1..^1].Select((rough, k) => Choose(rough, All, k));
+        var quartiles = column.Quantiles[1..^1].Select((approximate, k) => ChooseQuartile(approximate, All, k));
         return column with
         {
             Quantiles = [column.Quantiles[0], .. quartiles, column.Quantiles[^1]],
-            MediansByTarget = [.. column.MediansByTarget.Zip(ByGroup, (rough, group) => Choose(rough, group, 1))],
+            MediansByTarget =
+                [.. column.MediansByTarget.Zip(ByGroup, (approximate, group) => ChooseQuartile(approximate, group, 1))],
         };
     }
 
-    // If the first bins were too wide to tell a quartile, only an exact one is better.
-    private static double Choose(double rough, NumberSummary? better, int quartile) =>
-        better is null || double.IsNaN(rough) && better.QuartileError > 0 ? rough : better.Quartiles[quartile];
+    // Prefers the refined quartile. If the first histogram was too coarse to give any value, accepts only an exact one.
+    private static double ChooseQuartile(double approximate, NumberSummary? refinement, int quartile)
+    {
+        if (refinement is null)
+            return approximate;
+        var staysUnknown = double.IsNaN(approximate) && refinement.QuartileError > 0;
+        return staysUnknown ? approximate : refinement.Quartiles[quartile];
+    }
 }
 
 /// <summary>Adds the Table 1 of a description or a training to a result. Use each object once.</summary>
-public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<RefinedColumn> refined, SmallCounts small)
+public sealed class TableOne(
+    PatientStatistics statistics, IReadOnlyList<RefinedColumn> refined, SmallCounts smallCounts)
 {
     private const int All = ColumnCounts.All;
 
@@ -39,16 +46,18 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
     public bool HasQuartiles { get; init; } = true;
 
     // The tests need independent patients.
-    private bool HasTests => statistics.Records == statistics.Patients && Present.Length > 1;
+    private bool HasTests => statistics.Records == statistics.Patients && NonEmptyGroups.Length > 1;
 
-    private int[] Present =>
+    private int[] NonEmptyGroups =>
         [.. statistics.Groups.Index().Where(group => group.Item.Patients > 0).Select(group => group.Index)];
 
     /// <summary>Adds only the table and its units.</summary>
     public JobResult AddRowsTo(JobResult result)
     {
-        AddRow("", "", "patients", line =>
-            line == All ? result.RoundTotal(statistics.Patients) : small.Round(statistics.Groups[line].Patients));
+        AddRow("", "", "patients", groupIndex =>
+            groupIndex == All
+                ? result.RoundTotal(statistics.Patients)
+                : smallCounts.Round(statistics.Groups[groupIndex].Patients));
         foreach (var column in statistics.Columns)
             AddColumn(column);
         return result.Add(PatientsRow.Table.Write(_rows))
@@ -59,7 +68,7 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
     public JobResult AddTo(JobResult result)
     {
         result = AddRowsTo(result);
-        var rounding = small.Minimum > 1 ? ", and come from the rounded counts" : "";
+        var rounding = smallCounts.Minimum > 1 ? ", and come from the rounded counts" : "";
         result = result.Explain("Means and standard deviations are exact. Shares are of the patients with a "
             + $"value{rounding}. {DescribeQuartiles()}");
         if (statistics.Records != statistics.Patients)
@@ -102,30 +111,30 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
 
     private void AddColumn(ColumnDescription column)
     {
-        var counts = new ColumnCounts(statistics, column, small);
+        var counts = new ColumnCounts(statistics, column, smallCounts);
         if (column.IsBinary)
-            AddYesOrNo(column, counts);
+            AddBinary(column, counts);
         else if (column.Quantiles.IsEmpty)
-            AddWords(column, counts);
+            AddCategory(column, counts);
         else
             AddNumbers(column, counts);
-        AddRow(column.Column, "", "missing", line => counts.PublishMissing(line));
+        AddRow(column.Column, "", "missing", groupIndex => counts.PublishMissing(groupIndex));
     }
 
-    private void AddYesOrNo(ColumnDescription column, ColumnCounts counts)
+    private void AddBinary(ColumnDescription column, ColumnCounts counts)
     {
         const int Yes = TableColumn.Yes;
-        AddRow(column.Column, "yes", "share", line => counts.PublishShare(line, Yes));
-        AddRow(column.Column, "yes", "patients", line => counts.PublishCount(line, Yes));
+        AddRow(column.Column, "yes", "share", groupIndex => counts.PublishShare(groupIndex, Yes));
+        AddRow(column.Column, "yes", "patients", groupIndex => counts.PublishCount(groupIndex, Yes));
         CompareCounts(column.Column, counts, levels: 2);
     }
 
-    private void AddWords(ColumnDescription column, ColumnCounts counts)
+    private void AddCategory(ColumnDescription column, ColumnCounts counts)
     {
-        foreach (var (level, (word, _, _)) in column.Words.Index())
+        foreach (var (level, (levelName, _, _)) in column.Words.Index())
         {
-            AddRow(column.Column, word, "patients", line => counts.PublishCount(line, level));
-            AddRow(column.Column, word, "share", line => counts.PublishShare(line, level));
+            AddRow(column.Column, levelName, "patients", groupIndex => counts.PublishCount(groupIndex, level));
+            AddRow(column.Column, levelName, "share", groupIndex => counts.PublishShare(groupIndex, level));
         }
         CompareCounts(column.Column, counts, column.Words.Length);
     }
@@ -133,40 +142,41 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
     private void AddNumbers(ColumnDescription column, ColumnCounts counts)
     {
         var name = column.Column;
-        var better = refined.FirstOrDefault(one => one.Histogram.Column.Column == name);
-        AddFigure("mean", column.Mean, group => group.Mean);
-        AddFigure("deviation", column.Deviation, group => group.Deviation);
+        var refinement = refined.FirstOrDefault(one => one.Histogram.Column.Column == name);
+        AddStatistic("mean", column.Mean, group => group.Mean);
+        AddStatistic("deviation", column.Deviation, group => group.Deviation);
         if (!HasQuartiles)
             return;
-        AddFigure("lower quartile", column.Quantiles[1], group => group.Quartiles[0]);
-        AddEstimate("median", line => line == All ? column.Quantiles[2] : column.MediansByTarget[line]);
-        AddFigure("upper quartile", column.Quantiles[3], group => group.Quartiles[2]);
-        if (better?.All is { } whole && double.IsFinite(column.Quantiles[2]))
-            AddFigure("quartile error", whole.QuartileError, group => group.QuartileError);
-        if (better is not null && HasTests)
-            CompareNumbers(name, better, counts);
+        AddStatistic("lower quartile", column.Quantiles[1], group => group.Quartiles[0]);
+        AddEstimate(
+            "median", groupIndex => groupIndex == All ? column.Quantiles[2] : column.MediansByTarget[groupIndex]);
+        AddStatistic("upper quartile", column.Quantiles[3], group => group.Quartiles[2]);
+        if (refinement?.All is { } overallSummary && double.IsFinite(column.Quantiles[2]))
+            AddStatistic("quartile error", overallSummary.QuartileError, group => group.QuartileError);
+        if (refinement is not null && HasTests)
+            CompareNumbers(name, refinement, counts);
 
-        void AddFigure(string statistic, double overall, Func<NumberSummary, double> read) =>
-            AddEstimate(statistic, line => line == All ? overall : ReadGroup(line, read));
+        void AddStatistic(string statistic, double overall, Func<NumberSummary, double> read) =>
+            AddEstimate(statistic, groupIndex => groupIndex == All ? overall : ReadGroup(groupIndex, read));
 
         void AddEstimate(string statistic, Func<int, double> read) =>
-            AddRow(name, "", statistic, line => counts.PublishEstimate(line, read(line)));
+            AddRow(name, "", statistic, groupIndex => counts.PublishEstimate(groupIndex, read(groupIndex)));
 
-        double ReadGroup(int line, Func<NumberSummary, double> read) =>
-            better?.ByGroup[line] is { } group ? read(group) : double.NaN;
+        double ReadGroup(int groupIndex, Func<NumberSummary, double> read) =>
+            refinement?.ByGroup[groupIndex] is { } group ? read(group) : double.NaN;
     }
 
     private void CompareNumbers(string name, RefinedColumn column, ColumnCounts counts)
     {
-        var compared = Array.FindAll(Present, line => counts.CountKnown(line) > 0);
+        var compared = Array.FindAll(NonEmptyGroups, groupIndex => counts.CountKnown(groupIndex) > 0);
         if (compared.Length < 2)
             return;
         var bins = Array.ConvertAll(
-            compared, line => column.Histogram.ByGroup[line].Select(count => (double)count).ToArray());
-        var ofRanks = GroupTests.TestRanks($"{name}: Kruskal-Wallis", bins);
-        var groups = Array.ConvertAll(compared, line => column.ByGroup[line]!);
-        var ofMeans = GroupTests.TestMeans($"{name}: Welch", groups);
-        _comparisons.Add(new Comparison([ofMeans, ofRanks], new(name, GroupTests.CompareMeans(groups))));
+            compared, groupIndex => column.Histogram.ByGroup[groupIndex].Select(count => (double)count).ToArray());
+        var rankTest = GroupTests.TestRanks($"{name}: Kruskal-Wallis", bins);
+        var groups = Array.ConvertAll(compared, groupIndex => column.ByGroup[groupIndex]!);
+        var meanTest = GroupTests.TestMeans($"{name}: Welch", groups);
+        _comparisons.Add(new Comparison([meanTest, rankTest], new(name, GroupTests.CompareMeans(groups))));
     }
 
     private void CompareCounts(string name, ColumnCounts counts, int levels)
@@ -174,8 +184,8 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
         if (!HasTests)
             return;
         var occupied = Enumerable.Range(0, levels).Where(level => counts.Count(All, level) > 0).ToList();
-        double[][] groups = [.. Present.Where(line => counts.CountKnown(line) > 0)
-            .Select(line => occupied.Select(level => counts.Count(line, level)).ToArray())];
+        double[][] groups = [.. NonEmptyGroups.Where(groupIndex => counts.CountKnown(groupIndex) > 0)
+            .Select(groupIndex => occupied.Select(level => counts.Count(groupIndex, level)).ToArray())];
         if (groups.Length < 2 || occupied.Count < 2)
             return;
         List<ResultTest> tests = [GroupTests.TestCounts($"{name}: chi-square", groups)];
@@ -191,7 +201,7 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
     private void AddRow(string column, string value, string statistic, Func<int, double> read)
     {
         var groups = statistics.Groups.Select(
-            (group, line) => new NamedValue($"{statistics.Target}={group.Name}", read(line)));
+            (group, groupIndex) => new NamedValue($"{statistics.Target}={group.Name}", read(groupIndex)));
         _rows.Add(new PatientsRow(column, value, statistic, read(All), [.. groups]));
     }
 

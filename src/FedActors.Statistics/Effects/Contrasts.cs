@@ -21,40 +21,43 @@ public sealed record NamedContrast(
     [Caption("sum of coefficients")]
     string Sum);
 
-/// <summary>Sums of coefficients. They need no further sum of the hospitals.</summary>
+/// <summary>Linear combinations of coefficients. They follow from the fit, and need no further secure sum.</summary>
 internal sealed class Contrasts
 {
-    private const int Max = 50, CellsOfContrast = 5;
+    private const int MaxContrasts = 50, CellsOfContrast = 5;
 
-    private const string Form = "Add or subtract coefficients, each perhaps times a number: armB + 0.5 * armB:sexM. "
+    private const string Usage = "Add or subtract coefficients, each perhaps times a number: armB + 0.5 * armB:sexM. "
         + "Put an unusual name between backticks.";
 
-    private readonly List<(string Name, List<Part> Parts)> _all;
+    private readonly List<(string Name, List<Part> Parts)> _contrasts;
 
     /// <param name="names">Of all coefficients that the model can have.</param>
     /// <exception cref="FaultException">FA-1070: a text is no sum of these.</exception>
     public Contrasts(ImmutableArray<NamedContrast> contrasts, IReadOnlyCollection<string> names)
     {
-        var hasNames = contrasts.All(one => HospitalId.IsPlain(one.Name) && one.Name != "all");
-        if (contrasts.Length > Max || !hasNames || contrasts.DistinctBy(one => one.Name).Count() < contrasts.Length)
+        var hasValidNames = contrasts.All(one => HospitalId.IsPlain(one.Name) && one.Name != "all");
+        if (contrasts.Length > MaxContrasts || !hasValidNames
+            || contrasts.DistinctBy(one => one.Name).Count() < contrasts.Length)
             throw SettingFault.Refuse(
                 InputFaults.ValueOutOfRange, "contrasts", "The contrasts need other names, or are too many.",
-                $"Give up to {Max} of them a name of letters, digits, '-' and '_'. The name all is taken.");
-        _all = [.. contrasts.Select(
-            one => (one.Name, Read(new ExpressionSource(one.Sum, $"contrasts.{one.Name}", Form), names)))];
+                $"Give up to {MaxContrasts} of them a name of letters, digits, '-' and '_'. The name all is taken.");
+        _contrasts = [.. contrasts.Select(
+            one => (one.Name,
+                ParseLinearCombination(new ExpressionSource(one.Sum, $"contrasts.{one.Name}", Usage), names)))];
     }
 
-    public AnalysisLimits Limits => new(0) { MaxCells = CellsOfContrast * _all.Count };
+    public AnalysisLimits Limits => new(0) { MaxCells = CellsOfContrast * _contrasts.Count };
 
     /// <param name="result">Its terms name the coefficients.</param>
     public JobResult AddTo(JobResult result, Coefficients coefficients)
     {
         var names = result.Terms.Select(term => term.Name).ToList();
-        foreach (var (name, parts) in _all)
+        foreach (var (name, parts) in _contrasts)
         {
-            double[] factors = [.. names.Select(own => parts.Where(part => part.Name == own).Sum(part => part.Factor))];
-            var isKnown = parts.TrueForAll(part => names.Contains(part.Name));
-            var effect = isKnown ? coefficients.Publish(factors, name) : JobResult.Term.Hide(name);
+            double[] factors = [.. names.Select(
+                coefficient => parts.Where(part => part.Name == coefficient).Sum(part => part.Factor))];
+            var hasAllCoefficients = parts.TrueForAll(part => names.Contains(part.Name));
+            var effect = hasAllCoefficients ? coefficients.Publish(factors, name) : JobResult.Term.Hide(name);
             var sum = string.Join(" + ",
                 parts.Select(part => part.Factor == 1 ? part.Name : $"{NumberText.Of(part.Factor)} × {part.Name}"));
             result = result.AddEffect(effect).Explain($"The contrast {name} is {sum}.");
@@ -66,7 +69,7 @@ internal sealed class Contrasts
         return result;
     }
 
-    private static List<Part> Read(ExpressionSource source, IReadOnlyCollection<string> names)
+    private static List<Part> ParseLinearCombination(ExpressionSource source, IReadOnlyCollection<string> names)
     {
         return [.. Expand(Parser.Read(source), factor: 1)];
 
@@ -81,11 +84,13 @@ internal sealed class Contrasts
                 ("(" or "+", var parts) => parts.SelectMany(part => Expand(part, factor)),
                 ("-", [var only]) => Expand(only, -factor),
                 ("-", [var left, var right]) => Expand(left, factor).Concat(Expand(right, -factor)),
-                ("*", [var left, var right]) when ReadNumber(left) is { } times => Expand(right, factor * times),
-                ("*", [var left, var right]) when ReadNumber(right) is { } times => Expand(left, factor * times),
+                ("*", [var left, var right]) when ReadNumber(left) is { } multiplier =>
+                    Expand(right, factor * multiplier),
+                ("*", [var left, var right]) when ReadNumber(right) is { } multiplier =>
+                    Expand(left, factor * multiplier),
                 ("/", [var left, var right]) when ReadNumber(right) is { } divisor => Expand(left, factor / divisor),
                 _ => throw source.Refuse(syntax, $"'{name}' is no coefficient.",
-                    $"{Form} The coefficients are {TruncatedList.Quote([.. names])}."),
+                    $"{Usage} The coefficients are {TruncatedList.Quote([.. names])}."),
             };
         }
     }

@@ -33,13 +33,14 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     };
 
     public MaxVectorLengths MaxVectorLengths =>
-        MaxVectorLengths.OfReals(new Shape(treatment.Arms.Value.Levels.Length, main.Model.WidestMethod.Columns).Length);
+        MaxVectorLengths.OfReals(
+            new VectorLayout(treatment.Arms.Value.Levels.Length, main.Model.WidestMethod.Columns).Length);
 
     public Step? NextStep(AnalysisState state)
     {
         if (state.Sums > 0 || !CanPredict(state))
             return null;
-        var question = TableQuestion.AskForReals(Measure(state).Length, patients => Sum(state, patients));
+        var question = TableQuestion.AskForReals(CreateLayout(state).Length, patients => Sum(state, patients));
         return new SumStep("effects", main.Job, question);
     }
 
@@ -55,7 +56,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         if (state.Find<Predicted>() is not { } predicted || !estimates.HasErrors)
             return result.ExpectEffects().Warn(AnalysisFaults.EstimateMissing,
                 "The result has no mean for each arm, because the fit has no finite estimates.");
-        var sums = new Totals(Measure(state), predicted.Numbers);
+        var sums = new Totals(CreateLayout(state), predicted.Numbers);
         var effects = ListEffects(state, sums).ToList();
         var terms = effects.ConvertAll(effect => Publish(effect, sums, estimates));
         if (terms.Exists(term => term.Estimate is null && term.Name.StartsWith("mean", StringComparison.Ordinal)))
@@ -64,11 +65,11 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
 
         // Weights need not be those of a sample.
         var isSample = main.Fitting.Read(state).Moments!.MeanWeight == 1 && main.Model.Weights == WeightKind.None;
-        var found = effects.Where((_, k) => terms[k].Estimate is not null).ToList();
-        var rows = found.Select(effect => new MarginalRow(
+        var estimableEffects = effects.Where((_, k) => terms[k].Estimate is not null).ToList();
+        var rows = estimableEffects.Select(effect => new MarginalRow(
             effect.Name,
             isSample ? sums.MeasureUnconditional(effect.Slopes, estimates) : double.NaN,
-            FindNeeded(effect)));
+            GetNumberNeededToTreat(effect)));
         foreach (var term in terms)
             result = result.AddEffect(term);
         return ExplainOffset(treatment.AddNames(result))
@@ -96,7 +97,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         _ => false,
     };
 
-    private double FindNeeded(Effect effect) =>
+    private double GetNumberNeededToTreat(Effect effect) =>
         main.Model.Spec.PredictsRisks && effect.Name.StartsWith("difference", StringComparison.Ordinal)
             ? 1 / effect.Value
             : double.NaN;
@@ -125,18 +126,19 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var arms = Enumerable.Range(0, names.Length).ToList();
         return
         [
-            .. arms.Select(k => new Effect($"mean:{names[k]}", means[k], Weigh(k, 1, 0))),
-            .. arms.Skip(1).Select(k => new Effect($"difference:{names[k]}", means[k] - means[0], Weigh(k, 1, -1))),
+            .. arms.Select(k => new Effect($"mean:{names[k]}", means[k], CreateGradient(k, 1, 0))),
+            .. arms.Skip(1)
+            .Select(k => new Effect($"difference:{names[k]}", means[k] - means[0], CreateGradient(k, 1, -1))),
             .. arms.Skip(1).Select(k => new Effect(
                 $"logRatio:{names[k]}", Math.Log(means[k]) - Math.Log(means[0]),
-                Weigh(k, 1 / means[k], -1 / means[0]))),
+                CreateGradient(k, 1 / means[k], -1 / means[0]))),
         ];
 
-        double[] Weigh(int arm, double own, double first) =>
-            [.. arms.Select(k => (k == arm ? own : 0) + (k == 0 ? first : 0))];
+        double[] CreateGradient(int arm, double armSlope, double referenceSlope) =>
+            [.. arms.Select(k => (k == arm ? armSlope : 0) + (k == 0 ? referenceSlope : 0))];
     }
 
-    private Shape Measure(AnalysisState state) =>
+    private VectorLayout CreateLayout(AnalysisState state) =>
         new(treatment.ListArms(main.Cohort.Read(state)).Length, main.CreateDesign(state).Columns.Length);
 
     private double[] Sum(AnalysisState state, JobPatients patients)
@@ -149,37 +151,37 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var records = main.Cohort.Selection.Apply(patients);
         var weights = main.Weigh(state, records);
         var observed = main.Model.Tabulate(design, records, weights);
-        var shape = Measure(state);
-        var sum = new LocalSum(shape, likelihood, point, method.Prepare(observed, fit, point));
-        // The true rows have passed the tripwire. The outcomes do not belong to the rows of another arm.
+        var layout = CreateLayout(state);
+        var sum = new LocalSum(layout, likelihood, point, method.Prepare(observed, fit, point));
+        // Skip the manipulation check: the observed rows have passed it, and counterfactual rows have no outcomes.
         var scaling = method with { IsJudged = false, Likelihood = likelihood with { Intercept = InterceptKind.None } };
-        var hasOwnIntercept = likelihood.Intercept == InterceptKind.EachHospital;
-        var own = hasOwnIntercept
+        var hasHospitalIntercepts = likelihood.Intercept == InterceptKind.EachHospital;
+        var hospitalIntercept = hasHospitalIntercepts
             ? HospitalIntercept.Find(likelihood, scaling.Prepare(observed, fit, point), point)
             : null;
-        if (hasOwnIntercept && own is null)
+        if (hasHospitalIntercepts && hospitalIntercept is null)
             return sum.PredictOutcomes(observed);
         foreach (var (k, arm) in treatment.ListArms(main.Cohort.Read(state)).Index())
         {
             var assigned =
                 scaling.Prepare(main.Model.Evaluate(design, records, weights, treatment.Assign(arm)), fit, point);
-            sum.Predict(k, own?.Apply(assigned) ?? assigned);
+            sum.Predict(k, hospitalIntercept?.Apply(assigned) ?? assigned);
         }
-        if (own is { Information: > 0 })
-            sum.AddIntercept(own.Information);
+        if (hospitalIntercept is { Information: > 0 })
+            sum.AddIntercept(hospitalIntercept.Information);
         return sum.ToNumbers(observed);
     }
 
-    /// <param name="Slopes">Of the value, by each arm's mean.</param>
+    /// <param name="Slopes">The derivatives of the value with respect to each arm's mean.</param>
     private sealed record Effect(string Name, double Value, double[] Slopes);
 
-    /// <summary>The sum holds each arm's predictions and the weight. Then each arm's slopes by the parameters. Then the
-    /// covariance that the hospitals' own intercepts give the predictions. Then the products of the patients' parts.
-    /// </summary>
-    private sealed record Shape(int Arms, int Columns)
+    /// <summary>The layout of the summed vector: each arm's predictions, the total weight, each arm's gradient with
+    /// respect to the parameters, the covariance due to hospital intercepts, and the outer products of the patients'
+    /// contributions.</summary>
+    private sealed record VectorLayout(int Arms, int Columns)
     {
-        /// <summary>One patient's part has her predictions, her weight and her score. Then it has how she moves the
-        /// predictions through her hospital's intercept.</summary>
+        /// <summary>The length of one patient's contribution: a prediction for each arm, the weight, the score vector,
+        /// and the patient's influence on each prediction through the hospital's intercept.</summary>
         public int Part => MovesAt + Arms;
 
         public int MovesAt => Arms + 1 + Columns;
@@ -193,25 +195,25 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
 
     /// <summary>Builds one hospital's numbers.</summary>
     /// <param name="rows">The true rows, as the fit has them.</param>
-    private sealed class LocalSum(Shape shape, GlmLikelihood likelihood, double[] point, PatientTable rows)
+    private sealed class LocalSum(VectorLayout layout, GlmLikelihood likelihood, double[] point, PatientTable rows)
     {
-        private readonly double[][] _parts = [.. likelihood.ListScores(rows, point).Select(
-            double[] (score) => [.. new double[shape.Arms + 1], .. score, .. new double[shape.Arms]])];
+        private readonly double[][] _contributions = [.. likelihood.ListScores(rows, point).Select(
+            double[] (score) => [.. new double[layout.Arms + 1], .. score, .. new double[layout.Arms]])];
 
-        private readonly double[] _slopes = new double[shape.Arms * shape.Columns];
-        private readonly double[] _byIntercept = new double[shape.Arms];
-        private readonly double[] _ofIntercept = new double[PackedSymmetricMatrix.Length(shape.Arms)];
+        private readonly double[] _slopes = new double[layout.Arms * layout.Columns];
+        private readonly double[] _byIntercept = new double[layout.Arms];
+        private readonly double[] _ofIntercept = new double[PackedSymmetricMatrix.Length(layout.Arms)];
 
         private Distribution Distribution => field ??= likelihood.FindDistribution(point);
 
         public void Predict(int arm, PatientTable assigned)
         {
-            var slopes = _slopes.AsSpan(arm * shape.Columns, shape.Columns);
+            var slopes = _slopes.AsSpan(arm * layout.Columns, layout.Columns);
             for (var row = 0; row < rows.Rows; row++)
             {
-                var score = assigned.Score(row, point.AsSpan(0, shape.Columns));
-                var slope = rows.GetWeight(row) * Distribution.Slope(score);
-                _parts[rows.UnitOf(row)][arm] += rows.GetWeight(row) * Distribution.Predict(score);
+                var linearPredictor = assigned.Score(row, point.AsSpan(0, layout.Columns));
+                var slope = rows.GetWeight(row) * Distribution.Slope(linearPredictor);
+                _contributions[rows.UnitOf(row)][arm] += rows.GetWeight(row) * Distribution.Predict(linearPredictor);
                 TensorPrimitives.MultiplyAdd(assigned.Row(row), slope, slopes, slopes);
                 _byIntercept[arm] += slope;
             }
@@ -222,7 +224,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         {
             for (var row = 0; row < observed.Rows; row++)
             {
-                var predictions = _parts[observed.UnitOf(row)].AsSpan(0, shape.Arms);
+                var predictions = _contributions[observed.UnitOf(row)].AsSpan(0, layout.Arms);
                 TensorPrimitives.Add(predictions, observed.GetWeight(row) * observed.Labels[row], predictions);
             }
             return ToNumbers(observed);
@@ -233,9 +235,10 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             OuterProducts.Add(_byIntercept, 1 / information, _ofIntercept);
             for (var row = 0; row < rows.Rows; row++)
             {
-                var score = rows.Score(row, point.AsSpan(0, shape.Columns));
-                var step = -rows.GetWeight(row) * Distribution.Evaluate(rows.Labels[row], score).Residual / information;
-                var moves = _parts[rows.UnitOf(row)].AsSpan(shape.MovesAt);
+                var linearPredictor = rows.Score(row, point.AsSpan(0, layout.Columns));
+                var step = -rows.GetWeight(row) * Distribution.Evaluate(rows.Labels[row], linearPredictor)
+                    .Residual / information;
+                var moves = _contributions[rows.UnitOf(row)].AsSpan(layout.MovesAt);
                 TensorPrimitives.MultiplyAdd(_byIntercept, step, moves, moves);
             }
         }
@@ -243,54 +246,56 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         public double[] ToNumbers(PatientTable observed)
         {
             for (var row = 0; row < observed.Rows; row++)
-                _parts[observed.UnitOf(row)][shape.Arms] += observed.GetWeight(row);
-            var totals = Enumerable.Range(0, shape.Arms + 1).Select(k => _parts.Sum(part => part[k]));
-            return [.. totals, .. _slopes, .. _ofIntercept, .. OuterProducts.Sum(_parts, shape.Part)];
+                _contributions[observed.UnitOf(row)][layout.Arms] += observed.GetWeight(row);
+            var totals = Enumerable.Range(0, layout.Arms + 1).Select(k => _contributions.Sum(part => part[k]));
+            return [.. totals, .. _slopes, .. _ofIntercept, .. OuterProducts.Sum(_contributions, layout.Part)];
         }
     }
 
-    private sealed class Totals(Shape shape, double[] numbers)
+    private sealed class Totals(VectorLayout layout, double[] numbers)
     {
-        public double[] Means => Array.ConvertAll(numbers[..shape.Arms], sum => sum / Weight);
+        public double[] Means => Array.ConvertAll(numbers[..layout.Arms], sum => sum / Weight);
 
-        private double Weight => numbers[shape.Arms];
+        private double Weight => numbers[layout.Arms];
 
         /// <summary>The slopes of an effect by the parameters.</summary>
-        public double[] Differentiate(double[] byMeans) =>
+        public double[] Differentiate(double[] meanGradient) =>
         [
-            .. Enumerable.Range(shape.Arms + 1, shape.Columns).Select(first =>
-                byMeans.Select((slope, arm) => slope * numbers[first + arm * shape.Columns]).Sum() / Weight),
+            .. Enumerable.Range(layout.Arms + 1, layout.Columns).Select(first =>
+                meanGradient.Select((slope, arm) => slope * numbers[first + arm * layout.Columns]).Sum() / Weight),
         ];
 
         /// <summary>The delta method, with the patients' inputs as fixed.</summary>
-        public double MeasureVariance(double[] byMeans, Estimates estimates)
+        public double MeasureVariance(double[] meanGradient, Estimates estimates)
         {
-            var ofSlopes = estimates.ReadVariance(Differentiate(byMeans));
+            var coefficientVariance = estimates.ReadVariance(Differentiate(meanGradient));
             if (estimates.Method.Likelihood.Intercept != InterceptKind.EachHospital)
-                return ofSlopes;
+                return coefficientVariance;
             if (estimates.Method.ChooseErrors(estimates.Fit) != StandardErrors.Model)
-                return AddUpInfluence(new double[shape.Arms + 1], byMeans, estimates);
-            var ofIntercepts = Square(numbers[shape.InterceptsAt..shape.ProductsAt], byMeans) / (Weight * Weight);
-            return ofSlopes + estimates.Dispersion * ofIntercepts;
+                return ComputeSandwichVariance(new double[layout.Arms + 1], meanGradient, estimates);
+            var interceptVariance =
+                QuadraticForm(numbers[layout.InterceptsAt..layout.ProductsAt], meanGradient) / (Weight * Weight);
+            return coefficientVariance + estimates.Dispersion * interceptVariance;
         }
 
         /// <summary>The sandwich error that also counts the sampling of the inputs.</summary>
-        public double MeasureUnconditional(double[] byMeans, Estimates estimates)
+        public double MeasureUnconditional(double[] meanGradient, Estimates estimates)
         {
-            double[] ofInputs =
-                [.. byMeans.Select(slope => slope / Weight), -DeterministicSum.Dot(byMeans, Means) / Weight];
-            return Math.Sqrt(AddUpInfluence(ofInputs, byMeans, estimates));
+            double[] samplingGradient =
+                [.. meanGradient.Select(slope => slope / Weight), -DeterministicSum.Dot(meanGradient, Means) / Weight];
+            return Math.Sqrt(ComputeSandwichVariance(samplingGradient, meanGradient, estimates));
         }
 
-        private static double Square(double[] matrix, double[] vector) =>
+        private static double QuadraticForm(double[] matrix, double[] vector) =>
             DeterministicSum.Dot(vector, OuterProducts.Multiply(matrix, vector));
 
-        private double AddUpInfluence(double[] ofInputs, double[] byMeans, Estimates estimates) => Square(
-            numbers[shape.ProductsAt..],
+        private double ComputeSandwichVariance(double[] samplingGradient, double[] meanGradient, Estimates estimates) =>
+            QuadraticForm(
+            numbers[layout.ProductsAt..],
             [
-                .. ofInputs,
-                .. estimates.SolveInformation(Differentiate(byMeans)).Select(step => -step),
-                .. byMeans.Select(slope => slope / Weight),
+                .. samplingGradient,
+                .. estimates.SolveInformation(Differentiate(meanGradient)).Select(step => -step),
+                .. meanGradient.Select(slope => slope / Weight),
             ]);
     }
 

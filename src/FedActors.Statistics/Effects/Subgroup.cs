@@ -6,8 +6,8 @@ using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Effects;
 
-/// <summary>One entry of the key <c>subgroups</c>, with its model. That model uses the rows of the main one that have a
-/// value in the subgroup.</summary>
+/// <summary>An entry of the key <c>subgroups</c>, with the model that estimates the treatment effect in each level.
+/// This model uses those rows of the main model in which the subgroup variable is not missing.</summary>
 internal sealed class Subgroup
 {
     public const string Key = "subgroups";
@@ -15,39 +15,27 @@ internal sealed class Subgroup
     /// <exception cref="FaultException">The text is no category, or it reads the treatment or the outcome.</exception>
     public Subgroup(FormulaModel main, Treatment treatment, string text)
     {
-        var formula = main.Formula;
-        var asked = ExpressionText.ReadCategory(text, Key, formula.Binder.Dictionary);
-        if (asked.Columns.Intersect(treatment.Arms.Value.Columns.Concat(main.Outcome.Columns)).Any())
-            throw SettingFault.Forbid(Key, $"'{asked.Name}' reads the treatment or the outcome");
-        Asked = new Variable(asked);
-        var small = formula.Changes.ListLeftOut(Key, asked.Name);
-        var value = small.Count == 0 ? asked : asked.KeepLevels(asked.Levels.RemoveRange(small));
-        Variable = new Variable(value);
-        var isKnown = Expression.Combine(ValueKind.Condition, level => double.IsNaN(level[0]) ? 0 : 1, value);
-        IsKnown = new Variable(isKnown with { Name = $"(a value in {value.Name})" });
-        Rows.Keep(Selection.DescribeMissing(value), isKnown);
+        var category = ParseCategory(main, treatment, text);
+        Asked = new Variable(category);
+        Variable = new Variable(RemoveSmallLevels(category, main.Formula));
 
-        Covariates = [.. formula.Terms.Where(term => !term.Variables.Contains(treatment.Variable))];
-        Covariates.RemoveAll(term => formula.Changes.LeavesOut(OwnKey, [.. term.Variables.Select(one => one.Name)]));
-        var terms = Covariates.ConvertAll(
-            term => new FormulaTerm([.. term.Variables.Select(one => IsSame(one) ? Variable : one)]));
-        if (!terms.Exists(term => term.Variables is [var only] && only == Variable))
-            terms.Add(new FormulaTerm([Variable]));
-        // Without a main effect of the treatment, each level gets an effect of its own.
-        Model = main.WithTerms([.. terms, new FormulaTerm([Variable, treatment.Variable])]);
+        var hasValue = Expression.Combine(ValueKind.Condition, level => double.IsNaN(level[0]) ? 0 : 1, Variable.Value);
+        IsKnown = new Variable(hasValue with { Name = $"(a value in {Name})" });
+        Rows.Keep(Selection.DescribeMissing(Variable.Value), hasValue);
 
-        bool IsSame(Variable known) => known.Spline is null && Treatment.IsNamed(known, asked.Name);
+        Covariates = SelectCovariates(main.Formula, treatment);
+        Model = CreateInteractionModel(main, treatment);
     }
 
-    /// <summary>Without the levels that have a small arm.</summary>
+    /// <summary>The subgroup variable, without the levels in which a treatment arm is too small.</summary>
     public Variable Variable { get; }
 
-    /// <summary>With all its levels.</summary>
+    /// <summary>The subgroup variable as the job requests it, with all levels.</summary>
     public Variable Asked { get; }
 
     public string Name => Variable.Name;
 
-    /// <summary>Whether a row has a value.</summary>
+    /// <summary>Indicates the rows in which the subgroup variable is not missing.</summary>
     public Variable IsKnown { get; }
 
     /// <summary>Keeps the rows that have a value.</summary>
@@ -58,6 +46,41 @@ internal sealed class Subgroup
 
     public FormulaModel Model { get; }
 
-    /// <summary>The key of the terms that only this model leaves out.</summary>
+    /// <summary>The key under which the job records the terms that only this subgroup's model omits.</summary>
     public string OwnKey => $"{Key}: {Name}";
+
+    private static Expression ParseCategory(FormulaModel main, Treatment treatment, string text)
+    {
+        var category = ExpressionText.ReadCategory(text, Key, main.Formula.Binder.Dictionary);
+        if (category.Columns.Intersect(treatment.Arms.Value.Columns.Concat(main.Outcome.Columns)).Any())
+            throw SettingFault.Forbid(Key, $"'{category.Name}' reads the treatment or the outcome");
+        return category;
+    }
+
+    private static Expression RemoveSmallLevels(Expression category, Formula formula)
+    {
+        var smallLevels = formula.Changes.ListLeftOut(Key, category.Name);
+        return smallLevels.Count == 0 ? category : category.KeepLevels(category.Levels.RemoveRange(smallLevels));
+    }
+
+    private List<FormulaTerm> SelectCovariates(Formula formula, Treatment treatment) =>
+    [
+        .. formula.Terms
+            .Where(term => !term.Variables.Contains(treatment.Variable))
+            .Where(term => !formula.Changes.LeavesOut(OwnKey, [.. term.Variables.Select(variable => variable.Name)])),
+    ];
+
+    // outcome ~ covariates + subgroup + subgroup:treatment. The treatment has no main effect, so the interaction's
+    // coefficients are the treatment effects within each level.
+    private FormulaModel CreateInteractionModel(FormulaModel main, Treatment treatment)
+    {
+        var terms = Covariates.ConvertAll(term => new FormulaTerm([.. term.Variables.Select(SubstituteSubgroup)]));
+        if (!terms.Exists(term => term.Variables is [var only] && only == Variable))
+            terms.Add(new FormulaTerm([Variable]));
+        return main.WithTerms([.. terms, new FormulaTerm([Variable, treatment.Variable])]);
+    }
+
+    // If the subgroup is also a covariate, both must be the same variable, with the same levels.
+    private Variable SubstituteSubgroup(Variable covariate) =>
+        covariate.Spline is null && Treatment.IsNamed(covariate, Asked.Name) ? Variable : covariate;
 }

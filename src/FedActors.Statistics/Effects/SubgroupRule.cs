@@ -13,8 +13,10 @@ using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Effects;
 
-/// <summary>Decides from the first sum how the subgroups must change. </summary>
-internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variable arms, int patientsPerCoefficient)
+/// <summary>Uses the first sum's counts to drop subgroups, levels and covariates that would expose a small
+/// group.</summary>
+internal sealed class SubgroupRule(
+    List<Subgroup> subgroups, FormulaModel main, Variable arms, int patientsPerCoefficient)
 {
     private const string Key = Subgroup.Key;
 
@@ -23,22 +25,22 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
     /// <summary>Lets the first sum count what the rule needs.</summary>
     public void AddTo(Selection selection)
     {
-        foreach (var subgroup in all)
+        foreach (var subgroup in subgroups)
         {
             selection.Partial.Add(subgroup.Asked.Value);
-            var divided = subgroup.Covariates.Select(term => term.Variables).Append([arms]).Append([Outcome]);
-            foreach (var variables in divided)
+            var crossedVariables = subgroup.Covariates.Select(term => term.Variables).Append([arms]).Append([Outcome]);
+            foreach (var variables in crossedVariables)
                 selection.Count(new Grouping(Key, [subgroup.IsKnown, .. variables]) { Role = GroupRole.Counted });
         }
         selection.Revisions.Add(Revise);
     }
 
     // The patients of each group, among those for whom the condition is false or true.
-    private static double[] Count(CohortCounts counts, Variable condition, bool holds, params Variable[] variables)
+    private static double[] Count(CohortCounts counts, Variable condition, bool isTrue, params Variable[] variables)
     {
         var patients = counts.Read([condition, .. variables]);
         var half = patients.Length / 2;
-        return holds ? patients[half..] : patients[..half];
+        return isTrue ? patients[half..] : patients[..half];
     }
 
     private static ModelChanges LeaveOut(ModelChanges changes, Subgroup subgroup, string finding) => changes.Add(
@@ -48,34 +50,35 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
     private ModelChanges? LeaveOutLevels(ModelChanges changes, Subgroup subgroup, CohortCounts counts, int minimum)
     {
         var byArm = counts.Read(subgroup.Variable, arms).Chunk(arms.Value.Levels.Length);
-        var present = subgroup.Variable.Value.Levels.Zip(byArm).Where(level => level.Second.Sum() > 0).ToList();
-        var small = present.Where(level => level.Second.Any(new SmallCounts(minimum).IsSmall))
+        var nonEmptyLevels = subgroup.Variable.Value.Levels.Zip(byArm).Where(level => level.Second.Sum() > 0).ToList();
+        var smallLevels = nonEmptyLevels.Where(level => level.Second.Any(new SmallCounts(minimum).IsSmall))
             .Select(level => level.First).ToList();
-        if (small.Count == 0)
+        if (smallLevels.Count == 0)
             return null;
         var finding = $"An arm has fewer than {minimum} patients in these levels of '{subgroup.Name}': "
-            + $"{TruncatedList.Quote(small)}.";
-        if (small.Count == present.Count)
+            + $"{TruncatedList.Quote(smallLevels)}.";
+        if (smallLevels.Count == nonEmptyLevels.Count)
             return changes.Add(new LeftOutTerm(Key, [subgroup.Name]),
                 $"{finding} So '{subgroup.Name}' is left out of job.{Key}. {SmallCounts.Remedies}");
-        return changes.Add(new LeftOutLevels(Key, subgroup.Name, [.. small], present.Count - small.Count < 2),
+        return changes.Add(
+            new LeftOutLevels(Key, subgroup.Name, [.. smallLevels], nonEmptyLevels.Count - smallLevels.Count < 2),
             $"{finding} So they have no estimate, and that subgroup's model and test leave their patients out. "
             + SmallCounts.Remedies);
     }
 
     private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum) =>
-        all.Aggregate(before, (soFar, subgroup) => Revise(subgroup, counts, soFar, minimum));
+        subgroups.Aggregate(before, (revised, subgroup) => Revise(subgroup, counts, revised, minimum));
 
     private ModelChanges Revise(Subgroup subgroup, CohortCounts counts, ModelChanges changes, int minimum)
     {
         if (FindObstacle(subgroup, counts, minimum) is { } obstacle)
             return LeaveOut(changes, subgroup, obstacle);
-        if (LeaveOutLevels(changes, subgroup, counts, minimum) is { } narrower)
-            return narrower;
-        var small = new SmallCounts(minimum);
+        if (LeaveOutLevels(changes, subgroup, counts, minimum) is { } withFewerLevels)
+            return withFewerLevels;
+        var smallCounts = new SmallCounts(minimum);
         foreach (var term in subgroup.Covariates)
         {
-            if (Count(counts, subgroup.IsKnown, holds: true, term.Variables).Any(small.IsSmall))
+            if (Count(counts, subgroup.IsKnown, isTrue: true, term.Variables).Any(smallCounts.IsSmall))
                 changes = changes.Add(new LeftOutTerm(subgroup.OwnKey, [.. term.Variables.Select(one => one.Name)]),
                     $"In the model of '{subgroup.Name}', '{term.Name}' has a group of fewer than "
                     + $"{minimum}. So the effects in that subgroup are not adjusted for it. {SmallCounts.Remedies}");
@@ -88,19 +91,19 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
     {
         if (counts.HasSeveralRows)
             return "Some patients have several rows, but a subgroup counts each row as a patient.";
-        var patients = Count(counts, subgroup.IsKnown, holds: true, arms).Sum();
+        var patients = Count(counts, subgroup.IsKnown, isTrue: true, arms).Sum();
         if (patients == 0)
             return $"No analysed patient has a value in '{subgroup.Name}'.";
-        var holders = counts.CountHolders(subgroup.Asked.Value);
-        if (holders < Math.Min(RemainingHospitals.DefaultMinimum, counts.HospitalsWithPatients))
+        var contributingHospitals = counts.CountHolders(subgroup.Asked.Value);
+        if (contributingHospitals < Math.Min(RemainingHospitals.DefaultMinimum, counts.HospitalsWithPatients))
             return $"Fewer than {RemainingHospitals.DefaultMinimum} hospitals have '{subgroup.Name}', so its sums would "
                 + "reveal their own figures.";
         if (patients < (double)patientsPerCoefficient * subgroup.Model.CreateDesign(counts).Columns.Length)
             return $"The model of '{subgroup.Name}' has fewer than {patientsPerCoefficient} patients for each "
                 + "coefficient.";
-        var known = Count(counts, subgroup.IsKnown, holds: true, Outcome);
-        var unknown = Count(counts, subgroup.IsKnown, holds: false, Outcome);
-        if (known.Where((own, outcome) => own < minimum && unknown[outcome] > 0).Any())
+        var withValue = Count(counts, subgroup.IsKnown, isTrue: true, Outcome);
+        var withoutValue = Count(counts, subgroup.IsKnown, isTrue: false, Outcome);
+        if (withValue.Where((count, outcome) => count < minimum && withoutValue[outcome] > 0).Any())
             return $"Among the patients who have '{subgroup.Name}', fewer than {minimum} have one of the outcomes.";
         return null;
     }

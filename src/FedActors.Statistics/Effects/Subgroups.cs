@@ -16,14 +16,14 @@ namespace FedActors.Statistics.Effects;
 internal sealed class Subgroups
 {
     private const string Key = Subgroup.Key;
-    private const int Max = 20;
+    private const int MaxSubgroups = 20;
 
     // An effect with its error, ends and p-value, and the patients and events of both arms.
     private const int CellsOfLevel = 9;
 
     private readonly FormulaModel _model;
     private readonly Treatment _treatment;
-    private readonly List<Subgroup> _all;
+    private readonly List<Subgroup> _subgroups;
 
     /// <exception cref="FaultException">A subgroup is no category, or the formula has an interaction with the
     /// treatment.</exception>
@@ -33,33 +33,33 @@ internal sealed class Subgroups
             throw SettingFault.Forbid(Key, $"the formula has an interaction with '{treatment.Variable.Name}' already");
         if (!model.Formula.HasIntercept)
             throw SettingFault.Forbid(Key, "the formula has no intercept, so it does not compare the arms");
-        if (texts.Length > Max)
-            throw SettingFault.Forbid(Key, $"a job has at most {Max} of them");
+        if (texts.Length > MaxSubgroups)
+            throw SettingFault.Forbid(Key, $"a job has at most {MaxSubgroups} of them");
         _model = model;
         _treatment = treatment;
-        _all = [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(one => one.Name)];
-        _all.RemoveAll(one => model.Formula.Changes.LeavesOut(Key, one.Name));
-        var parameters = _all.Select(one => one.Model.WidestMethod.Parameters).DefaultIfEmpty().Max();
-        ParallelFitStage.CheckSize(_all.Count, parameters, Key);
+        _subgroups = [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(one => one.Name)];
+        _subgroups.RemoveAll(one => model.Formula.Changes.LeavesOut(Key, one.Name));
+        var parameters = _subgroups.Select(one => one.Model.WidestMethod.Parameters).DefaultIfEmpty().Max();
+        ParallelFitStage.CheckSize(_subgroups.Count, parameters, Key);
     }
 
     /// <summary>Adds the values, and counts the patients and events of each level and arm.</summary>
     public void AddTo(Selection selection, int patientsPerCoefficient)
     {
         var arms = _treatment.Arms;
-        foreach (var subgroup in _all)
+        foreach (var subgroup in _subgroups)
         {
-            var asked = subgroup.Asked;
-            selection.Read(Key, asked.Value);
+            var requested = subgroup.Asked;
+            selection.Read(Key, requested.Value);
             Variable[][] tables =
             [
                 [subgroup.Variable], [subgroup.Variable, arms],
-                [asked, arms], [asked, arms, _model.Spec.EventOrOutcome],
+                [requested, arms], [requested, arms, _model.Spec.EventOrOutcome],
             ];
             foreach (var table in tables)
                 selection.Count(new Grouping(Key, table) { Role = GroupRole.Counted });
         }
-        new SubgroupRule(_all, _model, arms, patientsPerCoefficient).AddTo(selection);
+        new SubgroupRule(_subgroups, _model, arms, patientsPerCoefficient).AddTo(selection);
     }
 
     /// <exception cref="FaultException">The patients are not in exactly two arms.</exception>
@@ -71,17 +71,19 @@ internal sealed class Subgroups
                 "Select two arms with a population, or join arms in a variable.");
     }
 
-    /// <param name="testsLikelihood">Whether likelihood ratios test the interactions, and not Wald's tests.</param>
-    public IEnumerable<IAnalysis> ListParts(FormulaFit main, bool testsLikelihood)
+    /// <param name="usesLikelihoodRatio">Whether likelihood ratios test the interactions, and not Wald's tests.</param>
+    public IEnumerable<IAnalysis> ListParts(FormulaFit main, bool usesLikelihoodRatio)
     {
-        var models = _all.Select(one => one.Model).Concat(testsLikelihood ? _all.Select(RemoveInteraction) : [])
+        var models = _subgroups.Select(one => one.Model)
+            .Concat(usesLikelihoodRatio ? _subgroups.Select(RemoveInteraction) : [])
             .ToList();
         var fits = new ParallelFitStage(main.Job, Key, main.MaxSums,
-            state => [.. models.Select((model, k) => main.CreateInput(state, model, _all[k % _all.Count].Rows))])
+            state =>
+                [.. models.Select((model, k) => main.CreateInput(state, model, _subgroups[k % _subgroups.Count].Rows))])
         {
             Widest = models.Select(model => model.WidestMethod),
         };
-        var cells = CellsOfLevel * (1 + _all.Sum(one => one.Asked.Value.Levels.Length));
+        var cells = CellsOfLevel * (1 + _subgroups.Sum(one => one.Asked.Value.Levels.Length));
         yield return fits;
         yield return new PublicationStage(new AnalysisLimits(0) { MaxCells = cells },
             (state, result) => Publish(main, state, fits.Estimate(state), result));
@@ -94,72 +96,84 @@ internal sealed class Subgroups
     private JobResult Publish(FormulaFit main, AnalysisState state, List<Estimates> fits, JobResult result)
     {
         var counts = main.Cohort.Read(state);
-        var small = result.SmallCounts;
+        var smallCounts = result.SmallCounts;
         var labels = main.Model.Labels;
         var arms = _treatment.ListArms(counts);
-        var size = MeasureStep(arms);
+        var armDistance = GetArmDistance(arms);
+        // For likelihood-ratio tests, the fits without an interaction follow the fits of all subgroups.
+        var hasReducedFits = fits.Count > _subgroups.Count;
         var overall = main.CreateDesign(state).Columns.Index()
             .Single(one => one.Item.Term?.Variables.Contains(_treatment.Variable) == true);
-        List<SubgroupRow> rows = [CountArms(counts, small, SubgroupRow.All, subgroup: null, level: 0)];
+        List<SubgroupRow> rows = [CountArms(counts, smallCounts, SubgroupRow.All, subgroup: null, level: 0)];
         result = _treatment.AddNames(result).AddEffect(Estimate(main.Estimate(state), overall.Index, SubgroupRow.All));
-        foreach (var (k, subgroup) in _all.Index())
+        foreach (var (k, subgroup) in _subgroups.Index())
         {
             var (variable, model) = (subgroup.Asked, subgroup.Model);
             var sizes = counts.Read(variable, _treatment.Arms).Chunk(_treatment.Arms.Value.Levels.Length)
                 .Select(byArm => byArm.Sum()).ToList();
-            var places = model.CreateDesign(counts).Columns.Index()
+            var columnByLevel = model.CreateDesign(counts).Columns.Index()
                 .Where(one => one.Item.Term == model.Formula.Terms[^1])
                 .ToDictionary(one => subgroup.Variable.Value.Levels[one.Item.Factors[0].Index], one => one.Index);
-            var own = new List<int>();
+            var levelColumns = new List<int>();
             foreach (var (level, value) in variable.Value.Levels.Index().Where(level => sizes[level.Index] > 0))
             {
                 var name = $"{variable.Name}: {value}";
                 var effect = JobResult.Term.Hide(name);
-                if (places.TryGetValue(value, out var index))
+                if (columnByLevel.TryGetValue(value, out var index))
                 {
-                    own.Add(index);
+                    levelColumns.Add(index);
                     effect = Estimate(fits[k], index, name);
                 }
-                rows.Add(CountArms(counts, small, name, variable, level));
+                rows.Add(CountArms(counts, smallCounts, name, variable, level));
                 result = result.AddEffect(effect).AddLabel(name, labels.NameSubgroup(variable.Value, level));
             }
             var title = $"interaction: {variable.Name}";
-            var test = fits.Count > _all.Count
-                ? LikelihoodRatios.Test(title, fits[k], fits[_all.Count + k])
-                : TestEquality(title, fits[k], [.. own]);
+            var test = hasReducedFits
+                ? LikelihoodRatios.Test(title, fits[k], fits[_subgroups.Count + k])
+                : TestEquality(title, fits[k], [.. levelColumns]);
             result = result.Add(test)
                 .AddLabel(title, $"Interaction with {labels.Name(variable.Value)}")
                 .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.Name(variable.Value));
-            if (sizes.Sum() < counts.Used)
-                result = result.Warn(AnalysisFaults.InputsChanged,
-                    $"Some patients have no value in '{variable.Name}'. Its rows and its test leave them out.",
-                    variable.Name);
-            if (own.Exists(position => !fits[k].Exists(position)))
-                result = result.Warn(AnalysisFaults.EstimateMissing,
-                    $"A level of '{variable.Name}' has no estimate. One "
-                    + "of its arms has no patients or no events, or only events. Join that level with another.",
-                    variable.Name);
+            result = AddWarnings(
+                result, variable, hasMissingValues: sizes.Sum() < counts.Used,
+                lacksEstimate: levelColumns.Exists(position => !fits[k].Exists(position)));
         }
         return result.Add(SubgroupRow.Table.Write(rows)).Explain(
             $"For each subgroup, we added it and its interaction with {Labels.Quote(_treatment.Variable.Value)} "
             + "to the model. Each such model used the analysed patients who have a value in its subgroup. "
             + "The interactions have "
-            + $"{(fits.Count > _all.Count ? "likelihood-ratio" : "Wald")} tests, without a correction for their "
+            + $"{(hasReducedFits ? "likelihood-ratio" : "Wald")} tests, without a correction for their "
             + "number.");
 
-        JobResult.Term Estimate(Estimates fit, int place, string name)
+        JobResult.Term Estimate(Estimates fit, int column, string name)
         {
             var coefficients = fit.ToCoefficients();
-            return coefficients.Publish([.. coefficients.Values.Select((_, k) => k == place ? size : 0)], name);
+            return coefficients.Publish([.. coefficients.Values.Select((_, k) => k == column ? armDistance : 0)], name);
         }
     }
 
-    // A treatment that is a number has its coefficient for one unit.
-    private double MeasureStep(int[] arms) => _treatment.Variable.Value.Kind == ValueKind.Number
+    private static JobResult AddWarnings(JobResult result, Variable variable, bool hasMissingValues, bool lacksEstimate)
+    {
+        if (hasMissingValues)
+            result = result.Warn(AnalysisFaults.InputsChanged,
+                $"Some patients have no value in '{variable.Name}'. Its rows and its test leave them out.",
+                variable.Name);
+        if (lacksEstimate)
+            result = result.Warn(AnalysisFaults.EstimateMissing,
+                $"A level of '{variable.Name}' has no estimate. One "
+                + "of its arms has no patients or no events, or only events. Join that level with another.",
+                variable.Name);
+        return result;
+    }
+
+    // The difference between the arms' values. The coefficient of a numeric treatment is per unit, so it is scaled by
+    // this.
+    private double GetArmDistance(int[] arms) => _treatment.Variable.Value.Kind == ValueKind.Number
         ? _treatment.Assign(arms[1]).Value - _treatment.Assign(arms[0]).Value
         : 1;
 
-    private SubgroupRow CountArms(CohortCounts counts, SmallCounts small, string name, Variable? subgroup, int level)
+    private SubgroupRow CountArms(
+        CohortCounts counts, SmallCounts smallCounts, string name, Variable? subgroup, int level)
     {
         var names = _treatment.Arms.Value.Levels;
         var arms = _treatment.ListArms(counts);
@@ -169,14 +183,14 @@ internal sealed class Subgroups
             CountPatients(arms[1]), CountEvents(arms[1]), CountPatients(arms[0]), CountEvents(arms[0]));
 
         NamedValue CountPatients(int arm) =>
-            new($"patients:{names[arm]}", small.Round(counts.Read(table)[first + arm]));
+            new($"patients:{names[arm]}", smallCounts.Round(counts.Read(table)[first + arm]));
 
         NamedValue CountEvents(int arm)
         {
             if (_model.Spec.Event is null)
                 return new($"events:{names[arm]}", double.NaN);
             var byOutcome = counts.Read([.. table, _model.Spec.EventOrOutcome]).Chunk(2).ElementAt(first + arm);
-            return new($"events:{names[arm]}", small.Round(byOutcome[ColumnSizes.Yes]));
+            return new($"events:{names[arm]}", smallCounts.Round(byOutcome[ColumnSizes.Yes]));
         }
     }
 

@@ -35,10 +35,10 @@ internal sealed class Treatment
         _model = model;
     }
 
-    /// <summary>As the formula has it.</summary>
+    /// <summary>The treatment variable as the formula binds it.</summary>
     public Variable Variable { get; }
 
-    /// <summary>The same as a category.</summary>
+    /// <summary>The treatment as a category with a level for each arm.</summary>
     public Variable Arms { get; }
 
     /// <summary>Whether a text names a variable, with or without <c>I()</c> around it.</summary>
@@ -60,22 +60,23 @@ internal sealed class Treatment
     public JobResult AddCounts(JobResult result, CohortCounts counts)
     {
         var table = counts.Read(Arms, _model.Spec.EventOrOutcome).Chunk(2).ToList();
-        var small = result.SmallCounts;
+        var smallCounts = result.SmallCounts;
         var arms = ListArms(counts);
-        result = result.Add(ArmRow.Table.Write(arms.Select(Count)));
+        result = result.Add(ArmRow.Table.Write(arms.Select(CreateArmRow)));
         if (arms.Length != 2)
             return result.Explain("The crude risks have exact intervals (Clopper-Pearson).");
         var test = GroupTests.TestExactly(ArmRow.Fisher, Array.ConvertAll(arms, arm => table[arm]));
         return result.Add(test).Explain(
             "The crude risks have exact intervals (Clopper-Pearson), and were compared by Fisher's exact test.");
 
-        ArmRow Count(int arm)
+        ArmRow CreateArmRow(int arm)
         {
             var patients = table[arm].Sum();
             var events = table[arm][ColumnSizes.Yes];
             var (low, high) = Interval.OfCount(events, patients);
-            return new ArmRow(Arms.Value.Levels[arm], small.Round(patients), small.Round(events),
-                small.Screen(events / patients, patients), small.Screen(low, patients), small.Screen(high, patients));
+            return new ArmRow(Arms.Value.Levels[arm], smallCounts.Round(patients), smallCounts.Round(events),
+                smallCounts.Screen(events / patients, patients), smallCounts.Screen(low, patients),
+                smallCounts.Screen(high, patients));
         }
     }
 
@@ -83,16 +84,20 @@ internal sealed class Treatment
     public int[] ListArms(CohortCounts counts) =>
         [.. counts.Read(Arms).Index().Where(arm => arm.Item > 0).Select(arm => arm.Index)];
 
-    /// <summary>Gives every patient one arm.</summary>
+    /// <summary>Creates the counterfactual assignment of every patient to one arm.</summary>
     public Assignment Assign(int arm) => new(Variable, Variable.Value.Kind == ValueKind.Number
         ? double.Parse(Arms.Value.Levels[arm], CultureInfo.InvariantCulture)
         : arm);
 
-    /// <summary>The result with the words for the treatment and its arms.</summary>
+    /// <summary>The result with the labels of the treatment and its arms.</summary>
     public JobResult AddNames(JobResult result) => AddNames(result, Arms.Value, _model.Labels);
 
     /// <inheritdoc cref="AddNames(JobResult)"/>
-    public static JobResult AddNames(JobResult result, Expression arms, Labels labels) => arms.Levels.Index().Aggregate(
-        result.AddLabel(ResultRoles.Treatment, labels.Name(arms)),
-        (soFar, arm) => soFar.AddLabel(ResultRoles.NameArm(arm.Item), labels.NameLevel(arms, arm.Index)));
+    public static JobResult AddNames(JobResult result, Expression arms, Labels labels)
+    {
+        result = result.AddLabel(ResultRoles.Treatment, labels.Name(arms));
+        foreach (var (index, arm) in arms.Levels.Index())
+            result = result.AddLabel(ResultRoles.NameArm(arm), labels.NameLevel(arms, index));
+        return result;
+    }
 }

@@ -17,7 +17,7 @@ namespace FedActors.Statistics.Evaluation;
 //  Interim:       one sum between two rounds of training, with the histogram and the ratios. It gives no intervals.
 //  At the end:    two sums. A histogram ranks each row. Then follow the ratios with their variances, and the outcomes
 //                 in groups of similar scores.
-//  With noise:    one sum, to which each patient adds a vector of length at most 1. See NoisyEvaluation.
+//  With DP:       one sum, to which each patient adds a vector of length at most 1. See NoisyEvaluation.
 //  Bins:     equal parts of z / (1 + |z|), where z is the score's distance from a typical score. 1,024 bins are 0.002
 //            wide at z = 0, and 0.03 at z = 3.
 //  Error:    rows in one bin count as tied. The AUROC is off by at most half the share of such pairs.
@@ -54,10 +54,12 @@ public abstract class Evaluator
     /// <inheritdoc cref="Estimate"/>
     public static Metrics Score(Predictions rows, double threshold = 0.5) => Estimate(rows, threshold).ToPlain();
 
-    /// <summary>The metrics of rows that lie in one place, with intervals over patients. No count is hidden.</summary>
+    /// <summary>The metrics of rows that are all available locally, with intervals over patients. No count is
+    /// hidden.</summary>
     /// <param name="threshold">For yes or no: the probability from which a case counts as positive.</param>
-    /// <exception cref="ArgumentException">There are no cases, or an answer is not a probability.</exception>
-    /// <exception cref="FaultException">FA-4004: an answer is not finite. Large weights can cause that too.</exception>
+    /// <exception cref="ArgumentException">There are no cases, or a prediction is not a probability.</exception>
+    /// <exception cref="FaultException">FA-4004: a prediction is not finite. Large weights can cause that
+    /// too.</exception>
     public static EvaluatedMetrics Estimate(Predictions rows, double threshold = 0.5)
     {
         if (rows.Truth.Rows == 0)
@@ -72,8 +74,8 @@ public abstract class Evaluator
         return evaluator.AddCounts(evaluator.ReadMetrics(vector, ranking.Ranks), vector);
     }
 
-    /// <summary>Both sums of a job's end, for rows that lie in one place. A simulation does so for patients of no
-    /// hospital.</summary>
+    /// <summary>Both sums of a job's end, for rows that are all available locally. A simulation does so for patients of
+    /// no hospital.</summary>
     /// <returns>The result with the metrics, tables and curves.</returns>
     public JobResult Report(Predictions rows, JobResult result)
     {
@@ -84,7 +86,7 @@ public abstract class Evaluator
         return Publish(histogram, vector, result);
     }
 
-    /// <summary>The shape of the one sum of a test between two rounds of training.</summary>
+    /// <summary>The shape of the one sum of an evaluation between two rounds of training.</summary>
     public SumVector CreateInterimTally() => SumVector.Create(HistogramLength, RatioSums.Length * MetricRatios);
 
     /// <summary>A hospital's part of that sum.</summary>
@@ -107,7 +109,7 @@ public abstract class Evaluator
 
     internal static double Logit(double probability) => Math.Log(probability / (1 - probability));
 
-    /// <exception cref="ArgumentException">No model of this outcome can give these finite answers.</exception>
+    /// <exception cref="ArgumentException">No model of this outcome can give these finite predictions.</exception>
     internal virtual void CheckAnswers(Predictions rows)
     {
     }
@@ -125,7 +127,8 @@ public abstract class Evaluator
     /// <inheritdoc cref="ReadRanks" path="/param"/>
     internal virtual Ranking Rank(Predictions rows, double[] histogram) => Ranking.None;
 
-    /// <summary>Gives the bin of a row for an output. These bins hold equal shares of all tested rows.</summary>
+    /// <summary>Returns a function from a row and an output to a bin. The bins are quantiles of all evaluated
+    /// rows.</summary>
     /// <inheritdoc cref="ReadRanks" path="/param"/>
     internal virtual Func<int, int, int> BindEqualBins(Predictions rows, double[] histogram, int count) =>
         Ranking.None.FindBin;
@@ -174,24 +177,24 @@ public abstract class Evaluator
     private protected static void MeasureCalibration(
         Predictions rows, int[] bins, int[] groups, SumVector vector, int first)
     {
-        var answers = rows.Answers.ToArray();
+        var predictions = rows.Answers.ToArray();
         var labels = rows.Truth.Labels.ToArray();
         foreach (var group in groups.Distinct())
         {
-            RatioSums.Add(vector, first + 2 * group, rows, row => Count(row) * answers[row], Count);
-            RatioSums.Add(vector, first + 2 * group + 1, rows, row => Count(row) * labels[row], Count);
+            RatioSums.Add(vector, first + 2 * group, rows, row => Indicator(row) * predictions[row], Indicator);
+            RatioSums.Add(vector, first + 2 * group + 1, rows, row => Indicator(row) * labels[row], Indicator);
 
-            double Count(int row) => groups[bins[row]] == group ? 1 : 0;
+            double Indicator(int row) => groups[bins[row]] == group ? 1 : 0;
         }
     }
 
     /// <summary>The groups of <see cref="MeasureCalibration"/> that are neither empty nor small, from the lowest
     /// scores on.</summary>
-    private protected static List<ScoreGroup> ReadCalibration(SumVector vector, int first, SmallCounts small) =>
+    private protected static List<ScoreGroup> ReadCalibration(SumVector vector, int first, SmallCounts smallCounts) =>
     [
         .. from at in Enumerable.Range(0, MaxGroups).Select(index => first + 2 * index)
            let observed = RatioSums.Read(vector, at + 1)
-           where observed.Patients > 0 && !small.IsSmall(observed.Patients)
+           where observed.Patients > 0 && !smallCounts.IsSmall(observed.Patients)
            select new ScoreGroup(RatioSums.Read(vector, at).Value, observed),
     ];
 

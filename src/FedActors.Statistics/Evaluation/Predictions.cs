@@ -41,11 +41,11 @@ public sealed record Predictions
     /// <summary>The number of patients that the first <paramref name="cases"/> belong to.</summary>
     public int PatientsOf(int cases) => cases == 0 || Patients.IsEmpty ? cases : Patients.Span[cases - 1] + 1;
 
-    /// <summary>Answers for each case.</summary>
+    /// <summary>The number of predicted values for each case.</summary>
     public int Outputs => Truth.Kind is OutcomeKind.Class or OutcomeKind.Labels ? Truth.Classes : 1;
 
-    /// <summary>What a script measured itself: one entry for each metric that the job declares. Such a script need
-    /// not send predictions, and there are no cases then.</summary>
+    /// <summary>The custom metrics that a script computed: one entry for each metric that the job declares. Such a
+    /// script need not send predictions, and then there are no cases.</summary>
     public ImmutableArray<MetricSums> Own { get; init; } = [];
 
     /// <summary>For each entry of <see cref="Own"/>: the value of each patient. Empty if the script sent none.
@@ -65,9 +65,9 @@ public sealed record Predictions
         var patients = new List<int>();
         foreach (var part in parts)
         {
-            var before = patients.Count == 0 ? 0 : patients[^1] + 1;
+            var patientOffset = patients.Count == 0 ? 0 : patients[^1] + 1;
             for (var cases = 1; cases <= part.Truth.Rows; cases++)
-                patients.Add(before + part.PatientsOf(cases) - 1);
+                patients.Add(patientOffset + part.PatientsOf(cases) - 1);
         }
         double[] answers = [.. parts.SelectMany(part => part.Answers.ToArray())];
         var metrics = parts.SelectMany(part => part.Own).GroupBy(sums => sums.Metric);
@@ -107,18 +107,22 @@ public sealed record Predictions
         return sum / Outputs;
     }
 
-    /// <summary>For probabilities: 1 if the answer is right, else 0. For several labels, it is their mean.</summary>
+    /// <summary>For probabilities: 1 if the prediction is correct, else 0. For several labels, it is their
+    /// mean.</summary>
     /// <param name="threshold">For yes or no: the probability from which a case counts as positive. Several labels
     /// use one half.</param>
     public double MeasureAccuracy(int row, double threshold)
     {
         if (Truth.Kind == OutcomeKind.Class)
             return FindMostProbable(row) == Truth.Labels[row] ? 1 : 0;
-        var limit = Truth.Kind == OutcomeKind.Binary ? threshold : 0.5;
-        var right = 0.0;
+        var cutoff = Truth.Kind == OutcomeKind.Binary ? threshold : 0.5;
+        var correct = 0.0;
         for (var k = 0; k < Outputs; k++)
-            right += GetAnswer(row, k) >= limit == IsPositive(row, k) ? 1 : 0;
-        return right / Outputs;
+        {
+            var isPredictedPositive = GetAnswer(row, k) >= cutoff;
+            correct += isPredictedPositive == IsPositive(row, k) ? 1 : 0;
+        }
+        return correct / Outputs;
     }
 
     /// <summary>Some of the cases, without what a script has measured itself.</summary>

@@ -59,20 +59,20 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
 /// <summary>0 or 1, with the logit as link.</summary>
 public sealed class BinomialDistribution : Distribution
 {
-    public override double Predict(double score) => 1 / (1 + Math.Exp(-score));
+    public override double Predict(double linearPredictor) => 1 / (1 + Math.Exp(-linearPredictor));
 
-    public override double Slope(double score) => Evaluate(outcome: 0, score).Curvature;
+    public override double Slope(double linearPredictor) => Evaluate(outcome: 0, linearPredictor).Curvature;
 
     public override double Link(double mean) => PortableMath.Log(mean / (1 - mean));
 
     // The chance of the other outcome is computed directly, because 1 - p would lose it near separation.
-    public override RowLoss Evaluate(double outcome, double score)
+    public override RowLoss Evaluate(double outcome, double linearPredictor)
     {
         var sign = outcome == 1 ? -1 : 1;
-        var odds = Math.Exp(-Math.Abs(score));
+        var odds = Math.Exp(-Math.Abs(linearPredictor));
         var larger = 1 / (1 + odds);
-        var wrong = sign * score >= 0 ? larger : odds * larger;
-        var loss = Math.Max(sign * score, 0) + StableMath.Log1p(odds);
+        var wrong = sign * linearPredictor >= 0 ? larger : odds * larger;
+        var loss = Math.Max(sign * linearPredictor, 0) + StableMath.Log1p(odds);
         return new RowLoss(loss, sign * wrong, odds * larger * larger);
     }
 }

@@ -18,9 +18,9 @@ internal sealed class CoxTests(FinishedFit finished)
 {
     public const string Proportional = "proportional hazards";
 
-    private const double Level = 0.05;
+    private const double SignificanceLevel = 0.05;
 
-    private readonly int[] _free =
+    private readonly int[] _freeColumns =
         [.. Enumerable.Range(0, finished.Design.Columns.Length).Except(finished.Estimates.Search.Aliased)];
 
     private Estimates Estimates => finished.Estimates;
@@ -41,7 +41,7 @@ internal sealed class CoxTests(FinishedFit finished)
         ];
         // A reader cannot compute the BIC from the rounded events.
         if (!Estimates.IsPenalised)
-            rows = [.. rows, new("bic", Math.Log(events) * _free.Length + 2 * AtEstimate.Loss)];
+            rows = [.. rows, new("bic", Math.Log(events) * _freeColumns.Length + 2 * AtEstimate.Loss)];
         result = result.Add(StatisticRow.Fit.Write(rows));
         if (!Estimates.IsPenalised)
             result = AddOverallTests(result, atZero);
@@ -59,12 +59,14 @@ internal sealed class CoxTests(FinishedFit finished)
     {
         ResultTest[] tests =
         [
-            Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _free.Length),
-            Estimates.Test("Wald", _free),
+            Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _freeColumns.Length),
+            Estimates.Test("Wald", _freeColumns),
             Significance.TestAllZero(
-                "score", Pick(atZero.Gradient, _free), (i, j) => atZero.ReadCurvature(_free[i], _free[j])),
+                "score", SelectAt(atZero.Gradient, _freeColumns), (i, j) =>
+                    atZero.ReadCurvature(_freeColumns[i], _freeColumns[j])),
         ];
-        result = tests.Aggregate(result, (soFar, test) => soFar.Add(test));
+        foreach (var test in tests)
+            result = result.Add(test);
         if (Method.ChooseErrors(Estimates.Fit) == StandardErrors.Model)
             return result;
         return result.Explain("Only the Wald tests are robust. The others assume independent, unweighted rows.");
@@ -72,36 +74,38 @@ internal sealed class CoxTests(FinishedFit finished)
 
     private JobResult AddProportionalHazards(JobResult result, TimeTrend trend)
     {
-        // What the trends share with the coefficients is taken out of their information. It is also taken out of their
-        // scores, because the coefficients' own scores are not 0 after a penalty.
-        var information = (Method.Objective with { Penalty = Ridge.None }).Factorise(AtEstimate, _free);
-        double[][] mixed = [.. finished.Design.Columns.Select((_, j) => ReadColumn(trend.Hessian, j))];
-        var explained = Array.ConvertAll(mixed, information.Solve);
-        double[] scores = [.. trend.Gradient.Zip(
-            explained, (score, shares) => score - DeterministicSum.Dot(shares, AtEstimate.Gradient))];
-        foreach (var term in _free.GroupBy(column => finished.Design.Columns[column].Term!))
+        // Adjust the information and the scores of the time trends for the estimated coefficients. The scores need this
+        // too, because the coefficients' scores are not 0 in a penalised fit.
+        var information = (Method.Objective with { Penalty = Ridge.None }).Factorise(AtEstimate, _freeColumns);
+        double[][] crossInformation = [.. finished.Design.Columns.Select((_, j) => ReadColumn(trend.Hessian, j))];
+        var projections = Array.ConvertAll(crossInformation, information.Solve);
+        double[] efficientScores = [.. trend.Gradient.Zip(
+            projections, (score, projection) => score - DeterministicSum.Dot(projection, AtEstimate.Gradient))];
+        foreach (var term in _freeColumns.GroupBy(column => finished.Design.Columns[column].Term!))
             result = result.Add(Test($"{Proportional}: {term.Key.Name}", [.. term]));
-        var overall = Test(Proportional, _free);
+        var overall = Test(Proportional, _freeColumns);
         result = result.Add(overall).Explain(
             "Proportional hazards were tested by score tests for effects that change "
             + "with the logarithm of time (Grambsch and Therneau).");
-        if (!(overall.P < Level))
+        if (!(overall.P < SignificanceLevel))
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The hazards do not look proportional (p = "
             + $"{NumberText.Of(overall.P, 2)}). A hazard ratio is then an average over time. The tests name the terms. "
             + "A formula can put such a term into strata().");
 
         ResultTest Test(string name, int[] columns) =>
-            Significance.TestAllZero(name, Pick(scores, columns), (i, j) => Remain(columns[i], columns[j]));
+            Significance.TestAllZero(
+                name, SelectAt(efficientScores, columns), (i, j) => GetEfficientInformation(columns[i], columns[j]));
 
-        double Remain(int i, int j) =>
+        double GetEfficientInformation(int i, int j) =>
             trend.SecondHessian[PackedSymmetricMatrix.Locate(Method.Columns, i, j)] - DeterministicSum.Dot(
-                mixed[i], explained[j]);
+                crossInformation[i], projections[j]);
     }
 
     private double[] ReadColumn(double[] matrix, int column) =>
         [.. finished.Design.Columns.Select(
             (_, row) => matrix[PackedSymmetricMatrix.Locate(Method.Columns, row, column)])];
 
-    private static double[] Pick(double[] values, int[] indices) => Array.ConvertAll(indices, index => values[index]);
+    private static double[] SelectAt(double[] values, int[] indices) =>
+        Array.ConvertAll(indices, index => values[index]);
 }

@@ -53,14 +53,14 @@ public sealed class GaussianDistribution : Distribution
 
     public override bool RemovesOffsets => true;
 
-    public override double Predict(double score) => score;
+    public override double Predict(double linearPredictor) => linearPredictor;
 
-    public override double Slope(double score) => 1;
+    public override double Slope(double linearPredictor) => 1;
 
     public override double Link(double mean) => mean;
 
-    public override RowLoss Evaluate(double outcome, double score) =>
-        new((score - outcome) * (score - outcome) / 2, score - outcome, 1);
+    public override RowLoss Evaluate(double outcome, double linearPredictor) =>
+        new((linearPredictor - outcome) * (linearPredictor - outcome) / 2, linearPredictor - outcome, 1);
 
     public override NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome - offset, Exposure: 1);
 }

@@ -62,94 +62,101 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
 
     // The penalty must not depend on which class is the reference. So it takes each class's distance from the mean of
     // all classes, as glmnet does.
-    public override Ridge Penalise(Ridge ofColumns) =>
-        ofColumns with { Blocks = Classes.Length - 1, Coupling = 1.0 / Classes.Length };
+    public override Ridge Penalise(Ridge perColumn) =>
+        perColumn with { Blocks = Classes.Length - 1, Coupling = 1.0 / Classes.Length };
 
-    public override Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments) =>
+    public override Contrast[] ListTerms(Contrast[] perColumn, ColumnMoments moments) =>
     [
         .. from shift in Enumerable.Range(0, Classes.Length - 1).Select(k => k * Columns)
-           from term in ofColumns
+           from term in perColumn
            select term with { Parts = [.. term.Parts.Select(
                part => part with { Parameter = shift + part.Parameter })] },
     ];
 
     public override void Judge(PatientTable rows, double[] point) =>
-        Tripwire.CheckClasses(rows, (row, label) => Score(rows.Row(row), Classes.IndexOf(label), point));
+        Tripwire.CheckClasses(rows, (row, label) => ComputeLogit(rows.Row(row), Classes.IndexOf(label), point));
 
     public override Likelihood Stratify() => new HospitalIntercepts(this);
 
-    /// <summary>The chance of each class.</summary>
+    /// <summary>The probability of each class.</summary>
     public double[] Predict(ReadOnlySpan<double> inputs, double[] point)
     {
-        var probabilities = Score(inputs, point);
+        var probabilities = ComputeLogits(inputs, point);
         StableMath.Softmax(probabilities);
         return probabilities;
     }
 
-    /// <summary>Returns the loss of one row, and replaces the score of each class with its chance.</summary>
-    /// <param name="own">The place of the row's true class.</param>
-    public static double Evaluate(Span<double> scores, int own)
+    /// <summary>Returns the loss of one row, and replaces the logit of each class with its probability.</summary>
+    /// <param name="trueClass">The index of the row's true class.</param>
+    public static double Evaluate(Span<double> logits, int trueClass)
     {
-        var score = scores[own];
-        var loss = StableMath.Softmax(scores) - score;
+        var trueClassLogit = logits[trueClass];
+        var loss = StableMath.Softmax(logits) - trueClassLogit;
         // Near separation, that difference loses its digits.
-        return scores[own] > 0.5 ? StableMath.Log1p(AddOthers(scores, own) / scores[own]) : loss;
+        return logits[trueClass] > 0.5
+            ? StableMath.Log1p(SumOtherProbabilities(logits, trueClass) / logits[trueClass])
+            : loss;
     }
 
     protected override double AddRow(PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
     {
         var inputs = rows.Row(row);
-        var probabilities = Score(inputs, point);
-        var own = Classes.IndexOf((int)rows.Labels[row]);
-        var loss = Evaluate(probabilities, own);
+        var probabilities = ComputeLogits(inputs, point);
+        var trueClass = Classes.IndexOf((int)rows.Labels[row]);
+        var loss = Evaluate(probabilities, trueClass);
         var weight = rows.GetWeight(row);
         for (var k = 1; k < probabilities.Length; k++)
         {
-            // Near separation, 1 - p would lose the chance of the other classes.
-            var others = probabilities[k] < 0.5 ? 1 - probabilities[k] : AddOthers(probabilities, k);
-            var into = gradient.AsSpan((k - 1) * Columns, Columns);
-            TensorPrimitives.MultiplyAdd(inputs, weight * (k == own ? -others : probabilities[k]), into, into);
+            // Near separation, 1 - p would lose the probability of the other classes.
+            var complement = probabilities[k] < 0.5 ? 1 - probabilities[k] : SumOtherProbabilities(probabilities, k);
+            var destination = gradient.AsSpan((k - 1) * Columns, Columns);
+            TensorPrimitives.MultiplyAdd(
+                inputs, weight * (k == trueClass ? -complement : probabilities[k]), destination, destination);
             if (hessian.Length == Parameters)
                 OuterProducts.Add(
-                    inputs, weight * probabilities[k] * others, hessian.AsSpan((k - 1) * Columns, Columns));
+                    inputs, weight * probabilities[k] * complement, hessian.AsSpan((k - 1) * Columns, Columns));
             else
-                AddBlocks(inputs, weight * probabilities[k], k, others, probabilities, hessian);
+                AddBlocks(inputs, weight * probabilities[k], k, complement, probabilities, hessian);
         }
         return weight * loss;
     }
 
-    private double[] Score(ReadOnlySpan<double> inputs, double[] point)
+    private double[] ComputeLogits(ReadOnlySpan<double> inputs, double[] point)
     {
-        var scores = new double[Classes.Length];
-        for (var k = 1; k < scores.Length; k++)
-            scores[k] = Score(inputs, k, point);
-        return scores;
+        var logits = new double[Classes.Length];
+        for (var k = 1; k < logits.Length; k++)
+            logits[k] = ComputeLogit(inputs, k, point);
+        return logits;
     }
 
-    private double Score(ReadOnlySpan<double> inputs, int index, double[] point) =>
+    private double ComputeLogit(ReadOnlySpan<double> inputs, int index, double[] point) =>
         index <= 0 ? 0 : DeterministicSum.Dot(inputs, point.AsSpan((index - 1) * Columns, Columns));
 
-    private static double AddOthers(ReadOnlySpan<double> probabilities, int own)
+    private static double SumOtherProbabilities(ReadOnlySpan<double> probabilities, int classIndex)
     {
         var sum = 0.0;
         for (var k = 0; k < probabilities.Length; k++)
-            sum += k == own ? 0 : probabilities[k];
+            sum += k == classIndex ? 0 : probabilities[k];
         return sum;
     }
 
     // The blocks of one class with itself, and with each later class.
     private void AddBlocks(
-        ReadOnlySpan<double> inputs, double factor, int own, double others, double[] chances, double[] hessian)
+        ReadOnlySpan<double> inputs, double factor, int classIndex, double complement, double[] probabilities,
+        double[] hessian)
     {
         for (var i = 0; i < Columns; i++)
         {
-            var into = hessian.AsSpan(PackedSymmetricMatrix.RowStart(Parameters, (own - 1) * Columns + i));
-            TensorPrimitives.MultiplyAdd(inputs[i..], factor * others * inputs[i], into[..(Columns - i)], into);
-            into = into[(Columns - i)..];
-            for (var later = own + 1; later < chances.Length; later++)
+            var destination =
+                hessian.AsSpan(PackedSymmetricMatrix.RowStart(Parameters, (classIndex - 1) * Columns + i));
+            TensorPrimitives.MultiplyAdd(
+                inputs[i..], factor * complement * inputs[i], destination[..(Columns - i)], destination);
+            destination = destination[(Columns - i)..];
+            for (var later = classIndex + 1; later < probabilities.Length; later++)
             {
-                TensorPrimitives.MultiplyAdd(inputs, -factor * chances[later] * inputs[i], into[..Columns], into);
-                into = into[Columns..];
+                TensorPrimitives.MultiplyAdd(
+                    inputs, -factor * probabilities[later] * inputs[i], destination[..Columns], destination);
+                destination = destination[Columns..];
             }
         }
     }
@@ -165,10 +172,10 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
         protected override int[] Own { get; } =
             [.. Slopes.Classes.Skip(1).Select((_, block) => block * (Slopes.Columns + 1))];
 
-        public override Ridge Penalise(Ridge ofColumns) => Slopes.Penalise(ofColumns);
+        public override Ridge Penalise(Ridge perColumn) => Slopes.Penalise(perColumn);
 
-        public override Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments) =>
-            Slopes.ListTerms(ofColumns, moments);
+        public override Contrast[] ListTerms(Contrast[] perColumn, ColumnMoments moments) =>
+            Slopes.ListTerms(perColumn, moments);
 
         public override void Judge(PatientTable rows, double[] point) => Slopes.Judge(rows, point);
     }

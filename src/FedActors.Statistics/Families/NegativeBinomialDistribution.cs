@@ -16,13 +16,13 @@ internal sealed class NegativeBinomialDistribution(double theta) : PoissonDistri
 
     public override bool RemovesOffsets => false;
 
-    public override RowLoss Evaluate(double outcome, double score)
+    public override RowLoss Evaluate(double outcome, double linearPredictor)
     {
-        var mean = Math.Exp(score);
+        var mean = Math.Exp(linearPredictor);
         var share = Theta / (Theta + mean);
         var excess = StableMath.Log1p((outcome - mean) / (mean + Theta));
         return new RowLoss(
-            Compare(outcome, score) - (outcome + Theta) * excess, share * (mean - outcome), share * mean);
+            Compare(outcome, linearPredictor) - (outcome + Theta) * excess, share * (mean - outcome), share * mean);
     }
 
     public override double Saturate(double outcome) =>
@@ -30,13 +30,14 @@ internal sealed class NegativeBinomialDistribution(double theta) : PoissonDistri
         - (outcome + Theta) * StableMath.Log1p(outcome / Theta);
 
     /// <summary>Minus the log-likelihood, and its first and second derivative by log(theta).</summary>
-    public RowLoss EvaluateTheta(double outcome, double score)
+    public RowLoss EvaluateTheta(double outcome, double linearPredictor)
     {
-        var mean = Math.Exp(score);
+        var mean = Math.Exp(linearPredictor);
         var growth = StableMath.Log1p(mean / Theta);
         var share = mean / (Theta + mean);
         var (ratio, slope, bend) = SumGammaRatio(outcome);
-        var loss = (outcome + Theta) * growth - ratio - outcome * score + SpecialFunctions.GammaLn(outcome + 1);
+        var loss = (outcome + Theta) * growth - ratio - outcome * linearPredictor
+            + SpecialFunctions.GammaLn(outcome + 1);
         var residual = Theta * growth - (outcome + Theta) * share - slope;
         var curvature = Theta * (growth - 2 * share) + (outcome + Theta) * share * (1 - share) - bend;
         return new RowLoss(loss, residual, curvature);

@@ -116,9 +116,9 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
         {
             var rank = Classes.IndexOf((int)rows.Labels[row]);
             var weight = rows.GetWeight(row);
-            var score = rows.Score(row, point.AsSpan(0, Columns));
-            var upper = rank < Thresholds ? point[Columns + rank] - score : double.PositiveInfinity;
-            var lower = rank > 0 ? point[Columns + rank - 1] - score : double.NegativeInfinity;
+            var linearPredictor = rows.Score(row, point.AsSpan(0, Columns));
+            var upper = rank < Thresholds ? point[Columns + rank] - linearPredictor : double.PositiveInfinity;
+            var lower = rank > 0 ? point[Columns + rank - 1] - linearPredictor : double.NegativeInfinity;
 
             // The chance is F(upper) (1 - F(lower)) (1 - exp(lower - upper)). Each factor keeps its digits.
             var loss = 0.0;

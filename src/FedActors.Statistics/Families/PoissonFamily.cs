@@ -79,16 +79,16 @@ internal class PoissonDistribution : Distribution
     public override bool NeedsPearson => true;
     public override bool RemovesOffsets => true;
 
-    public override double Predict(double score) => Math.Exp(score);
+    public override double Predict(double linearPredictor) => Math.Exp(linearPredictor);
 
-    public override double Slope(double score) => Math.Exp(score);
+    public override double Slope(double linearPredictor) => Math.Exp(linearPredictor);
 
     public override double Link(double mean) => PortableMath.Log(mean);
 
-    public override RowLoss Evaluate(double outcome, double score)
+    public override RowLoss Evaluate(double outcome, double linearPredictor)
     {
-        var mean = Math.Exp(score);
-        return new RowLoss(Compare(outcome, score) - outcome + mean, mean - outcome, mean);
+        var mean = Math.Exp(linearPredictor);
+        return new RowLoss(Compare(outcome, linearPredictor) - outcome + mean, mean - outcome, mean);
     }
 
     public override double Saturate(double outcome) =>
@@ -97,6 +97,6 @@ internal class PoissonDistribution : Distribution
     public override NullModelTerm ShareNullModel(double outcome, double offset) => new(outcome, Math.Exp(offset));
 
     /// <summary>y log(y / mean).</summary>
-    protected static double Compare(double outcome, double score) =>
-        outcome == 0 ? 0 : outcome * (Math.Log(outcome) - score);
+    protected static double Compare(double outcome, double linearPredictor) =>
+        outcome == 0 ? 0 : outcome * (Math.Log(outcome) - linearPredictor);
 }

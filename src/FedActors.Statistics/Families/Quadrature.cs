@@ -1,8 +1,8 @@
 //  Adaptive Gauss-Hermite quadrature
 //      A hospital's likelihood is the integral of exp(-g(u)) over its standard normal intercept u, where
-//      g(u) = u²/2 + the sum of the rows' losses at score + deviation u. The nodes lie around the minimum of g, and
-//      their width follows from its curvature. The gradient is that of this approximation, so it includes the moves
-//      of the nodes. The Hessian is a central difference of gradients.
+//      g(u) = u²/2 + the sum of the rows' losses at linear predictor + deviation u. The nodes lie around the minimum of
+//      g, and their width follows from its curvature. The gradient is that of this approximation, so it includes the
+//      moves of the nodes. The Hessian is a central difference of gradients.
 //  Source:   Liu, Pierce, Biometrika 1994;81:624; R's glmer with nAGQ.
 
 using System.Collections.Immutable;
@@ -55,7 +55,8 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         var hessian = new double[PackedSymmetricMatrix.Length(Parameters)];
         if (rows.Rows == 0)
             return new Derivatives(0, 0, new double[Parameters], hessian);
-        double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, point.AsSpan(0, Columns)))];
+        double[] linearPredictors =
+            [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, point.AsSpan(0, Columns)))];
         var outcomes = rows.Labels.ToArray();
         for (var k = 0; k < Parameters; k++)
         {
@@ -72,8 +73,9 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         Integral Integrate(int parameter, double change)
         {
             if (parameter == Columns)
-                return new Hospital(this, outcomes, scores, point[^1] + change).Integrate(nodes);
-            double[] moved = [.. scores.Select((score, row) => score + change * rows.Row(row)[parameter])];
+                return new Hospital(this, outcomes, linearPredictors, point[^1] + change).Integrate(nodes);
+            double[] moved = [.. linearPredictors.Select(
+                (linearPredictor, row) => linearPredictor + change * rows.Row(row)[parameter])];
             return new Hospital(this, outcomes, moved, point[^1]).Integrate(nodes);
         }
     }
@@ -91,7 +93,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         return totals with { Hessian = hessian };
     }
 
-    // From the slopes by each row's score, and then by the deviation, to those by the parameters.
+    // From the slopes by each row's linear predictor, and then by the deviation, to those by the parameters.
     private double[] Project(PatientTable rows, double[] slopes)
     {
         var gradient = new double[Columns];
@@ -111,7 +113,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
     private sealed record Node(double Place, double Weight);
 
-    /// <param name="Slopes">Of the loss: by each row's score, and then by the deviation.</param>
+    /// <param name="Slopes">Of the loss: by each row's linear predictor, and then by the deviation.</param>
     private sealed record Integral(double Loss, double[] Slopes);
 
     /// <summary>The sums of the rows at one intercept.</summary>
@@ -119,7 +121,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
     /// <param name="Bends">The slope of each row's curvature.</param>
     private sealed record Slice(double Value, double[] Residuals, double[] Curvatures, double[] Bends);
 
-    private sealed class Hospital(Quadrature model, double[] outcomes, double[] scores, double deviation)
+    private sealed class Hospital(Quadrature model, double[] outcomes, double[] linearPredictors, double deviation)
     {
         private const int MaxSteps = 200;
         private const double Tolerance = 1e-12;
@@ -133,7 +135,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
             var width = 1 / Math.Sqrt(curvature);
 
             // The mean of the slopes at the nodes, and of what a move of the nodes changes.
-            var slopes = new double[scores.Length + 1];
+            var slopes = new double[linearPredictors.Length + 1];
             double total = 0, byMode = 0, byWidth = 0;
             foreach (var (place, weight) in nodes)
             {
@@ -154,7 +156,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
             var byCurvature = (1 / width - byWidth / total) * width * width * width / 2;
             var bend = deviation * deviation * top.Bends.Sum();
             byMode = byMode / total + byCurvature * deviation * bend;
-            for (var row = 0; row < scores.Length; row++)
+            for (var row = 0; row < linearPredictors.Length; row++)
                 slopes[row] += deviation
                     * (byCurvature * deviation * top.Bends[row] - byMode * top.Curvatures[row] / curvature);
             slopes[^1] += byCurvature * (2 * deviation * information + mode * bend)
@@ -162,7 +164,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
             return new Integral(top.Value - Math.Log(width * total), slopes);
         }
 
-        // Newton's method. A step moves the scores by at most 1, because longer ones can overshoot.
+        // Newton's method. A step moves the linear predictors by at most 1, because longer ones can overshoot.
         private double FindMode()
         {
             var mode = 0.0;
@@ -181,12 +183,13 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
         private Slice Evaluate(double intercept)
         {
-            var slice = new Slice(0, new double[scores.Length], new double[scores.Length], new double[scores.Length]);
+            var slice = new Slice(0, new double[linearPredictors.Length], new double[linearPredictors.Length],
+                new double[linearPredictors.Length]);
             var value = intercept * intercept / 2;
-            for (var row = 0; row < scores.Length; row++)
+            for (var row = 0; row < linearPredictors.Length; row++)
             {
-                var score = scores[row] + deviation * intercept;
-                var (loss, residual, curvature) = model.Plain.Distribution.Evaluate(outcomes[row], score);
+                var linearPredictor = linearPredictors[row] + deviation * intercept;
+                var (loss, residual, curvature) = model.Plain.Distribution.Evaluate(outcomes[row], linearPredictor);
                 value += loss;
                 slice.Residuals[row] = residual;
                 slice.Curvatures[row] = curvature;

@@ -7,14 +7,16 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;
 
-/// <summary>One step of Newton's method for the coefficients and log(theta) together.</summary>
+/// <summary>One Newton step of a negative binomial regression, for the coefficients and log(theta) together. Theta is
+/// the dispersion parameter, and log(theta) is the last parameter.</summary>
 internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
 {
     public int Length => Measure(method.Columns);
 
     private int Parameters => method.Columns + 1;
 
-    /// <summary>The derivatives, then the sum of the squared scores of log(theta).</summary>
+    /// <summary>The length of the summed vector: the <see cref="Derivatives"/>, then the sum of the squared per-row
+    /// gradients with respect to log(theta).</summary>
     public static int Measure(int columns) => Derivatives.Measure(columns + 1) + 1;
 
     public double[] Sum(PatientTable rows)
@@ -23,10 +25,11 @@ internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
         var distribution = new NegativeBinomialDistribution(Math.Exp(point[^1]));
         var gradient = new double[Parameters];
         var hessian = new double[PackedSymmetricMatrix.Length(Parameters)];
-        var lastColumn = new double[Parameters];
+        var thetaColumn = new double[Parameters];
         var inputs = new double[Parameters];
+        // A loss of NaN marks a proposed theta as out of range.
         var loss = distribution.Theta < NegativeBinomialLikelihood.MaxTheta ? 0 : double.NaN;
-        var squares = 0.0;
+        var squaredThetaGradients = 0.0;
         rows = method.Prepare(rows, fit, point);
         for (var row = 0; row < rows.Rows; row++)
         {
@@ -34,22 +37,24 @@ internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
             if (weight == 0)
                 continue;
             var outcome = rows.Labels[row];
-            var score = rows.Score(row, point.AsSpan(0, method.Columns));
-            var byScore = distribution.Evaluate(outcome, score);
-            var byTheta = distribution.EvaluateTheta(outcome, score);
-            var mean = distribution.Predict(score);
-            var total = distribution.Theta + mean;
+            var linearPredictor = rows.Score(row, point.AsSpan(0, method.Columns));
+            var byPredictor = distribution.Evaluate(outcome, linearPredictor);
+            var byTheta = distribution.EvaluateTheta(outcome, linearPredictor);
+            var mean = distribution.Predict(linearPredictor);
+            var thetaPlusMean = distribution.Theta + mean;
             rows.Row(row).CopyTo(inputs);
-            TensorPrimitives.FusedMultiplyAdd(inputs, weight * byScore.Residual, gradient, gradient);
-            OuterProducts.Add(inputs, weight * byScore.Curvature * (distribution.Theta + outcome) / total, hessian);
-            TensorPrimitives.FusedMultiplyAdd(inputs, weight * byScore.Residual * mean / total, lastColumn, lastColumn);
+            TensorPrimitives.FusedMultiplyAdd(inputs, weight * byPredictor.Residual, gradient, gradient);
+            OuterProducts.Add(
+                inputs, weight * byPredictor.Curvature * (distribution.Theta + outcome) / thetaPlusMean, hessian);
+            TensorPrimitives.FusedMultiplyAdd(
+                inputs, weight * byPredictor.Residual * mean / thetaPlusMean, thetaColumn, thetaColumn);
             loss += weight * byTheta.Loss;
             gradient[^1] += weight * byTheta.Residual;
-            lastColumn[^1] += weight * byTheta.Curvature;
-            squares += weight * byTheta.Residual * byTheta.Residual;
+            thetaColumn[^1] += weight * byTheta.Curvature;
+            squaredThetaGradients += weight * byTheta.Residual * byTheta.Residual;
         }
-        SetLastColumn(hessian, lastColumn);
-        return [.. new Derivatives(rows.Rows, loss, gradient, hessian).ToNumbers(), squares];
+        SetThetaColumn(hessian, thetaColumn);
+        return [.. new Derivatives(rows.Rows, loss, gradient, hessian).ToNumbers(), squaredThetaGradients];
     }
 
     public Fit Update(double[]? totals)
@@ -58,13 +63,14 @@ internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
             return method.Advance(fit, sums: null);
         var sums = Derivatives.Read(totals, Parameters);
         var objective = method.Objective with { Parameters = Parameters };
-        // Far from the estimate, the loss need not be convex in theta. The squared scores always give a way down.
+        // Far from the estimate, the loss need not be convex in theta. Then fall back to the BHHH approximation for
+        // log(theta), the sum of squared gradients, which guarantees a descent direction.
         if (!objective.Factorise(sums, objective.ListFree([])).Kept.Contains(method.Columns))
-            SetLastColumn(sums.Hessian, [.. new double[method.Columns], totals[^1]]);
+            SetThetaColumn(sums.Hessian, [.. new double[method.Columns], totals[^1]]);
         return method.Advance(fit, sums);
     }
 
-    private void SetLastColumn(double[] hessian, double[] column)
+    private void SetThetaColumn(double[] hessian, double[] column)
     {
         for (var k = 0; k < Parameters; k++)
             hessian[PackedSymmetricMatrix.Locate(Parameters, k, method.Columns)] = column[k];

@@ -12,7 +12,7 @@ public sealed record Contrast(Contrast.Part[] Parts)
     public bool IsIntercept { get; init; }
 
     /// <summary>An intercept or a threshold for columns that are not centred.</summary>
-    /// <param name="sign">-1 if the model adds the parameter to the columns' score; 1 if it subtracts that score.
+    /// <param name="sign">-1 if the model adds the parameter to the linear predictor; 1 if it subtracts the predictor.
     /// </param>
     public static Contrast Shift(Part own, ColumnMoments moments, int sign)
     {

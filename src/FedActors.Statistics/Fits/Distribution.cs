@@ -6,11 +6,11 @@ namespace FedActors.Statistics.Fits;
 
 /// <summary>One row's loss, and its derivatives by the linear predictor.</summary>
 /// <param name="Loss">Half the deviance.</param>
-/// <param name="Residual">The slope of the loss.</param>
+/// <param name="Residual">The first derivative of the loss. For a canonical link, this is mean - outcome.</param>
 /// <param name="Curvature">The expected second derivative of the loss.</param>
 public readonly record struct RowLoss(double Loss, double Residual, double Curvature);
 
-/// <summary>The distribution and the link of a generalised linear model. A score is a linear predictor.</summary>
+/// <summary>The distribution and the link of a generalised linear model.</summary>
 public abstract class Distribution
 {
     /// <inheritdoc cref="Likelihood.HasDispersion"/>
@@ -22,17 +22,17 @@ public abstract class Distribution
     /// <summary>Whether <see cref="ShareNullModel"/> gives the best intercept also with offsets.</summary>
     public virtual bool RemovesOffsets => false;
 
-    /// <summary>The mean outcome of a score: the inverse of the link.</summary>
-    public abstract double Predict(double score);
+    /// <summary>The mean outcome for a linear predictor: the inverse of the link.</summary>
+    public abstract double Predict(double linearPredictor);
 
     /// <summary>The derivative of <see cref="Predict"/>.</summary>
-    public abstract double Slope(double score);
+    public abstract double Slope(double linearPredictor);
 
-    /// <summary>The score of a mean outcome. It is not finite at the ends of the range. Every node starts a fit with
-    /// it, so it takes its logarithms from <see cref="PortableMath"/>.</summary>
+    /// <summary>The linear predictor for a mean outcome. It is not finite at the ends of the range. Every node starts a
+    /// fit with it, so it takes its logarithms from <see cref="PortableMath"/>.</summary>
     public abstract double Link(double mean);
 
-    public abstract RowLoss Evaluate(double outcome, double score);
+    public abstract RowLoss Evaluate(double outcome, double linearPredictor);
 
     /// <summary>The log-likelihood of a perfect prediction. It is 0 for an outcome of yes or no. A distribution with a
     /// dispersion needs none, because its result has no log-likelihood.</summary>

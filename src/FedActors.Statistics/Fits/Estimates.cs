@@ -12,18 +12,18 @@ public sealed class Estimates
     private const double LongStep = 0.01;
 
     // In log odds or log hazard, for a scaled input. Newton's step for an indicator that separates is about 1 or more.
-    private const double RestrainedStep = 0.9;
+    private const double PenaltyBoundStep = 0.9;
 
     // Distances from the best fit, in standard errors.
-    private const double Reached = 0.01, TooFarForIntervals = 1;
+    private const double ConvergedDistance = 0.01, TooFarForIntervals = 1;
 
     // A smaller share in an aliased column is a rounding error.
-    private const double MinShare = 1e-6;
+    private const double AliasingTolerance = 1e-6;
 
     private readonly Objective _objective;
     private readonly Contrast[] _terms;
     private readonly Covariance? _covariance;
-    private readonly double[]?[] _relations;
+    private readonly double[]?[] _covarianceColumns;
 
     public Estimates(FitMethod method, Fit fit)
     {
@@ -31,7 +31,7 @@ public sealed class Estimates
         Fit = fit;
         _objective = method.Objective;
         _terms = ListTerms(method, fit.Moments!);
-        _relations = new double[]?[_terms.Length];
+        _covarianceColumns = new double[]?[_terms.Length];
         if (fit.Final is { } final && !_objective.IsWide)
             _covariance = new Covariance(_objective, final, Search.Aliased, Dispersion);
         if (Search.Status == FitStatus.Given && fit.Final is not null)
@@ -43,15 +43,15 @@ public sealed class Estimates
     public Fit Fit { get; }
     public MinimiserState Search => Fit.Search!;
 
-    /// <summary>Null if nothing has shown it, or the opposite.</summary>
+    /// <summary>Whether the fit has converged; null if the available sums cannot tell.</summary>
     public bool? Converged { get; }
 
     public bool IsConverged => Converged == true;
 
     public bool IsPenalised => Method.L2 > 0;
 
-    /// <summary>After gradient steps: the most that one of Newton's steps would move a coefficient, in the model's
-    /// standard errors. For a wide model, the step moves only one parameter. 0 after an exact fit.</summary>
+    /// <summary>After gradient descent: the largest change that one Newton step would make to a coefficient, in
+    /// model-based standard errors. A wide model uses only the diagonal of the Hessian. 0 after an exact fit.</summary>
     public double Distance { get; }
 
     /// <summary>Whether the coefficients have standard errors.</summary>
@@ -80,10 +80,10 @@ public sealed class Estimates
 
     public double Deviance => 2 * Fit.Final!.Derivatives.Loss;
 
-    /// <summary>The free factor of the outcome's variance; 1 if it has none.</summary>
+    /// <summary>The estimated dispersion parameter; 1 if the family has none.</summary>
     public double Dispersion => Method.Likelihood.EstimateDispersion(Fit.Final!, ResidualDf);
 
-    /// <summary>The maximum.</summary>
+    /// <summary>The maximised log-likelihood.</summary>
     public double LogLikelihood => Method.Likelihood.ComputeMaximum(Fit.Final!, Observations);
 
     /// <summary>The degrees of freedom of Student's t; null for the normal distribution.</summary>
@@ -93,7 +93,8 @@ public sealed class Estimates
         {
             if (!Method.Likelihood.HasDispersion)
                 return null;
-            // A job that asks for robust errors gets R's coeftest, which counts rows. Unasked, the safer count applies.
+            // Requested robust errors count rows, as R's coeftest does. Automatic ones count patients, which is
+            // conservative.
             return Method.Errors == StandardErrors.Automatic ? Fit.Counts!.Patients - Rank : ResidualDf;
         }
     }
@@ -119,7 +120,7 @@ public sealed class Estimates
     /// <summary>The coefficient as a sum of parameters.</summary>
     public Contrast Relate(int column) => _terms[column];
 
-    /// <summary>Whether the coefficient grows without end.</summary>
+    /// <summary>Whether the coefficient diverges because of separation.</summary>
     public bool IsInfinite(int column)
     {
         if (Search.Status != FitStatus.Separated)
@@ -145,15 +146,15 @@ public sealed class Estimates
     {
         if (_covariance is null || _objective.IsQuadratic)
             return [];
-        var plain = _objective with { Penalty = Ridge.None };
+        var unpenalised = _objective with { Penalty = Ridge.None };
         var sums = Fit.Final!.Derivatives;
-        var step = plain.Factorise(sums, plain.ListFree(Search.Aliased)).Solve(sums.Gradient);
+        var step = unpenalised.Factorise(sums, unpenalised.ListFree(Search.Aliased)).Solve(sums.Gradient);
         return [.. Enumerable.Range(0, _terms.Length).Where(column =>
-            !_terms[column].IsIntercept && Math.Abs(step[_terms[column].Parameter]) > RestrainedStep)];
+            !_terms[column].IsIntercept && Math.Abs(step[_terms[column].Parameter]) > PenaltyBoundStep)];
     }
 
-    /// <summary>Whether the coefficient means the same as without aliasing. If a hospital lacks the reference of a
-    /// category, for example, the other levels are compared with the last one.</summary>
+    /// <summary>Whether the coefficient is estimable, so that aliasing does not change its meaning. If the reference
+    /// level of a category is absent, for example, the other levels are compared with the last level instead.</summary>
     public bool KeepsItsMeaning(int column) => IsEstimable(Coefficients.Pick(column, _terms.Length));
 
     /// <summary>Whether a sum of the parameters is the same, whichever of the aliased columns the fit leaves out.
@@ -162,8 +163,8 @@ public sealed class Estimates
     public bool IsEstimable(double[] contrast) => Array.TrueForAll(Search.Aliased, aliased =>
     {
         var sums = Fit.Final!.Derivatives;
-        var shares = SolveInformation([.. contrast.Select((_, k) => sums.ReadCurvature(k, aliased))]);
-        return Math.Abs(DeterministicSum.Dot(shares, contrast) - contrast[aliased]) < MinShare;
+        var aliasingCoefficients = SolveInformation([.. contrast.Select((_, k) => sums.ReadCurvature(k, aliased))]);
+        return Math.Abs(DeterministicSum.Dot(aliasingCoefficients, contrast) - contrast[aliased]) < AliasingTolerance;
     });
 
     /// <summary>The inverse of the Hessian, times a vector.</summary>
@@ -186,7 +187,7 @@ public sealed class Estimates
     public double Read(int column) => _terms[column].Apply(Search.Point);
 
     public double ReadCovariance(int first, int second) =>
-        _terms[first].Apply(_relations[second] ??= _covariance!.Relate(_terms[second]));
+        _terms[first].Apply(_covarianceColumns[second] ??= _covariance!.Relate(_terms[second]));
 
     public JobResult.Term Publish(int column, string name)
     {
@@ -203,15 +204,15 @@ public sealed class Estimates
     /// <summary>Wald's test that all these coefficients are 0. With a dispersion, it is an F test.</summary>
     public ResultTest Test(string name, IEnumerable<int> columns)
     {
-        int[] kept = [.. columns.Except(Search.Aliased)];
-        if (!HasErrors || !Array.TrueForAll(kept, HasError))
-            return new ResultTest(name, double.NaN, kept.Length, double.NaN);
+        int[] testedColumns = [.. columns.Except(Search.Aliased)];
+        if (!HasErrors || !Array.TrueForAll(testedColumns, HasError))
+            return new ResultTest(name, double.NaN, testedColumns.Length, double.NaN);
         var test = Significance.TestAllZero(
-            name, Array.ConvertAll(kept, Read), (i, j) => ReadCovariance(kept[i], kept[j]));
+            name, Array.ConvertAll(testedColumns, Read), (i, j) => ReadCovariance(testedColumns[i], testedColumns[j]));
         // With few clusters, a robust covariance can be singular.
-        if (test.Df < kept.Length)
-            return new ResultTest(name, double.NaN, kept.Length, double.NaN);
-        return CountDegreesOfFreedom(kept) is { } degreesOfFreedom
+        if (test.Df < testedColumns.Length)
+            return new ResultTest(name, double.NaN, testedColumns.Length, double.NaN);
+        return CountDegreesOfFreedom(testedColumns) is { } degreesOfFreedom
             ? Significance.TestF(name, test.Statistic / test.Df, test.Df, degreesOfFreedom)
             : test;
     }
@@ -224,7 +225,7 @@ public sealed class Estimates
             return Search.Status == FitStatus.Converged;
         if (Fit.Final is null)
             return null;
-        if (Distance > Reached || (!IsPenalised && ListRestrained().Length > 0))
+        if (Distance > ConvergedDistance || (!IsPenalised && ListRestrained().Length > 0))
             return false;
         // The diagonal of the Hessian can show that a fit is unfinished, but not that it is finished.
         return _objective.IsWide ? null : true;

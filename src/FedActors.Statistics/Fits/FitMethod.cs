@@ -44,7 +44,7 @@ public sealed record ColumnScales(double[] Centres, double[] Scales)
 /// <summary>What is fitted, and how. A fit is a short series of <see cref="IFitStep"/>s. See Regression.md.</summary>
 public sealed record FitMethod(Likelihood Likelihood)
 {
-    /// <summary>The most sums of one search for a minimum.</summary>
+    /// <summary>The maximum number of iterations of the minimiser. Each takes one secure sum.</summary>
     public int MaxInSearch { get; init; } = 60;
 
     /// <summary>The strength of the ridge penalty on each scaled column but the intercept.</summary>
@@ -59,8 +59,8 @@ public sealed record FitMethod(Likelihood Likelihood)
     /// <summary>Whether each hospital has a random intercept. The degrees of freedom then count hospitals.</summary>
     public bool IsMixed { get; init; }
 
-    /// <summary>Whether the <see cref="Tripwire"/> judges each point. It need not if the rows lie in one place.
-    /// </summary>
+    /// <summary>Whether the <see cref="Tripwire"/> checks each parameter vector for manipulation. A purely local fit
+    /// needs no check.</summary>
     public bool IsJudged { get; init; } = true;
 
     public int Columns => Likelihood.Columns;
@@ -97,13 +97,13 @@ public sealed record FitMethod(Likelihood Likelihood)
         _ => null,
     };
 
-    /// <summary>Fits rows that lie in one place.</summary>
+    /// <summary>Fits rows that are all available locally, without secure sums.</summary>
     /// <exception cref="FaultException">The rows cannot be fitted.</exception>
     public Fit Run(PatientTable rows)
     {
-        var alone = this with { IsJudged = false };
+        var localMethod = this with { IsJudged = false };
         var fit = new Fit(FitStage.Moments);
-        while (alone.PlanStep(fit) is { } step)
+        while (localMethod.PlanStep(fit) is { } step)
         {
             var numbers = step.Sum(rows);
             fit = step.Update(Array.TrueForAll(numbers, double.IsFinite) ? numbers : null);
@@ -111,8 +111,8 @@ public sealed record FitMethod(Likelihood Likelihood)
         return fit;
     }
 
-    /// <summary>A hospital's rows in the scale of the fit, and with the hospital's own intercept if it has one.
-    /// Every sum at a point gets its rows here, so none can pass the <see cref="Tripwire"/> by.</summary>
+    /// <summary>Returns a hospital's rows in the scale of the fit, with any hospital intercept profiled out. Every sum
+    /// at a parameter vector gets its rows here, so no sum can bypass the <see cref="Tripwire"/>.</summary>
     /// <exception cref="ManipulatedFitException">The rows contradict the point.</exception>
     public PatientTable Prepare(PatientTable rows, Fit fit, double[] point)
     {

@@ -55,8 +55,8 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
 
     public override void Judge(PatientTable rows, double[] point)
     {
-        // With an inverse link, a larger score means a smaller outcome.
-        var direction = Math.Sign(Distribution.Slope(score: 1));
+        // With an inverse link, a larger linear predictor means a smaller outcome.
+        var direction = Math.Sign(Distribution.Slope(linearPredictor: 1));
         Tripwire.Check(rows, Array.ConvertAll(point[..Columns], parameter => direction * parameter));
     }
 
@@ -77,10 +77,10 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     public override double[] Begin(ColumnMoments moments)
     {
         var point = new double[Columns];
-        var score = Distribution.Link(moments.NullMean);
-        if (Intercept != InterceptKind.FirstColumn || !double.IsFinite(score))
+        var linearPredictor = Distribution.Link(moments.NullMean);
+        if (Intercept != InterceptKind.FirstColumn || !double.IsFinite(linearPredictor))
             return point;
-        point[0] = Distribution.RemovesOffsets ? score : score - moments.MeanOffset;
+        point[0] = Distribution.RemovesOffsets ? linearPredictor : linearPredictor - moments.MeanOffset;
         return point;
     }
 
@@ -90,14 +90,14 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     {
         var point = fit.Search!.Point;
         var distribution = FindDistribution(point);
-        var nullScore = Intercept == InterceptKind.None ? 0 : distribution.Link(fit.Moments!.NullMean);
+        var nullPredictor = Intercept == InterceptKind.None ? 0 : distribution.Link(fit.Moments!.NullMean);
         var nullLoss = 0.0;
         var saturated = 0.0;
         for (var row = 0; row < rows.Rows; row++)
         {
             var outcome = rows.Labels[row];
             var offset = rows.Offsets?[row] ?? 0;
-            nullLoss += rows.GetWeight(row) * distribution.Evaluate(outcome, nullScore + offset).Loss;
+            nullLoss += rows.GetWeight(row) * distribution.Evaluate(outcome, nullPredictor + offset).Loss;
             saturated += rows.GetWeight(row) * distribution.Saturate(outcome);
         }
         var pearson = distribution.NeedsPearson ? SumPearson(prepared, point) : 0;
@@ -138,8 +138,8 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         var weight = rows.GetWeight(row);
         if (weight == 0)
             return default;
-        var score = rows.Score(row, point.AsSpan(0, Columns));
-        var (loss, residual, curvature) = FindDistribution(point).Evaluate(rows.Labels[row], score);
+        var linearPredictor = rows.Score(row, point.AsSpan(0, Columns));
+        var (loss, residual, curvature) = FindDistribution(point).Evaluate(rows.Labels[row], linearPredictor);
         return new RowLoss(weight * loss, weight * residual, weight * curvature);
     }
 

@@ -35,11 +35,11 @@ internal static class HospitalIntercept
         var outcomes = rows.Labels.ToArray();
         if (rows.Rows == 0 || !double.IsFinite(distribution.Link(outcomes.Average())))
             return null;
-        double[] scores = [.. outcomes.Select((_, row) => rows.Score(row, slopes))];
-        var start = distribution.Link(outcomes.Average()) - scores.Average();
-        var intercept = Solve(distribution, likelihood.Shape, rows, scores, start);
-        double[] curvatures = [.. scores.Select((score, row) =>
-            rows.GetWeight(row) * distribution.Evaluate(outcomes[row], score + intercept).Curvature)];
+        double[] linearPredictors = [.. outcomes.Select((_, row) => rows.Score(row, slopes))];
+        var start = distribution.Link(outcomes.Average()) - linearPredictors.Average();
+        var intercept = Solve(distribution, likelihood.Shape, rows, linearPredictors, start);
+        double[] curvatures = [.. linearPredictors.Select((linearPredictor, row) =>
+            rows.GetWeight(row) * distribution.Evaluate(outcomes[row], linearPredictor + intercept).Curvature)];
         var centres = curvatures.Sum() is > 0 and < double.PositiveInfinity
             ? Average(rows, curvatures)
             : new double[rows.Features];
@@ -48,16 +48,16 @@ internal static class HospitalIntercept
 
     // Newton's method. The slope rises with the intercept, so each value also narrows a bracket.
     private static double Solve(
-        Distribution distribution, LossShape shape, PatientTable rows, double[] scores, double intercept)
+        Distribution distribution, LossShape shape, PatientTable rows, double[] linearPredictors, double intercept)
     {
         var low = double.NegativeInfinity;
         var high = double.PositiveInfinity;
         for (var k = 0; k < MaxSteps; k++)
         {
             double slope = 0, curvature = 0;
-            for (var row = 0; row < scores.Length; row++)
+            for (var row = 0; row < linearPredictors.Length; row++)
             {
-                var loss = distribution.Evaluate(rows.Labels[row], scores[row] + intercept);
+                var loss = distribution.Evaluate(rows.Labels[row], linearPredictors[row] + intercept);
                 slope += rows.GetWeight(row) * loss.Residual;
                 curvature += rows.GetWeight(row) * loss.Curvature;
             }

@@ -19,20 +19,20 @@ public sealed class Minimiser(Objective objective, int maxSums)
     // Squared lengths of the last step, in standard errors.
     private const double NewtonTolerance = 1e-13, FirthTolerance = 1e-15, LbfgsTolerance = 1e-10;
 
-    // Shares of the objective.
-    private const double RoundingError = 1e-11, SettledGain = 1e-9;
+    // Relative to the objective.
+    private const double RoundingError = 1e-11, SettledDecrement = 1e-9;
 
     // In the scale of the first Hessian. A step of a separated parameter has about 0.5 or more.
     private const double LongStep = 0.01;
 
-    // Share of a parameter's first curvature. Below it, the model is certain about all patients with this input.
+    // Relative to the initial curvature. Below it, the model is certain about all patients with this input.
     private const double LostCurvature = 1e-6;
 
-    // Share of the first objective.
+    // Relative to the initial objective.
     private const double MinLoss = 1e-4;
 
-    // In multiples of the objective. Newton's step promises twice the gain of a parabola.
-    private const double MaxPromise = 2;
+    // Relative to the objective. The product of gradient and Newton step is twice the decrease of the quadratic model.
+    private const double MaxPredictedDecrease = 2;
 
     private const int MaxHalvings = 50;
 
@@ -44,33 +44,33 @@ public sealed class Minimiser(Objective objective, int maxSums)
     // One step solves a linear regression. Further steps only remove rounding errors.
     private const int MaxQuadraticSums = 4;
 
-    /// <summary>The search after one more sum.</summary>
+    /// <summary>Returns the state after one more iteration, which takes one secure sum.</summary>
     /// <param name="sums">At <see cref="MinimiserState.Propose"/>; null if a number was too large or not
     /// finite.</param>
     /// <exception cref="FaultException">FA-4063, FA-2006: the first sum cannot be used.</exception>
-    public MinimiserState Advance(MinimiserState minimiser, Derivatives? sums)
+    public MinimiserState Advance(MinimiserState state, Derivatives? sums)
     {
-        if (minimiser.Sums == 0)
-            minimiser = Survey(minimiser, sums);
-        minimiser = minimiser with { Sums = minimiser.Sums + 1 };
-        var next = TryAccept(minimiser, sums) ?? Halve(minimiser);
+        if (state.Sums == 0)
+            state = Initialize(state, sums);
+        state = state with { Sums = state.Sums + 1 };
+        var next = TryAccept(state, sums) ?? HalveStep(state);
         var limit = objective.IsWide ? maxSums : Math.Min(maxSums, MaxNewtonSums);
         if (next.Status == FitStatus.Running && (next.Sums >= limit || next.Halvings > MaxHalvings))
             next = next with { Status = FitStatus.Unfinished };
         return next.Status == FitStatus.Running ? next : next with { History = [] };
     }
 
-    private MinimiserState Survey(MinimiserState minimiser, Derivatives? sums)
+    private MinimiserState Initialize(MinimiserState state, Derivatives? sums)
     {
         if (sums is null)
             throw RefuseScale("large");
         if (sums.Rows == 0)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.",
                 "job.target", "Check the job's filter, and that the target has values."));
-        double[] curvatures = [.. minimiser.Point.Select((_, i) => sums.ReadCurvature(i, i))];
+        double[] curvatures = [.. state.Point.Select((_, i) => sums.ReadCurvature(i, i))];
         if (curvatures.Append(sums.Loss).Any(number => number > 0 && number < MultiWordEncoding.MinExact))
             throw RefuseScale("small");
-        return minimiser with
+        return state with
         {
             FirstCurvatures = curvatures,
             FirstValue = sums.Loss,
@@ -79,132 +79,135 @@ public sealed class Minimiser(Objective objective, int maxSums)
         };
     }
 
-    private static MinimiserState Halve(MinimiserState minimiser) =>
-        Shorten(minimiser, 0.5) with { Halvings = minimiser.Halvings + 1 };
+    private static MinimiserState HalveStep(MinimiserState state) =>
+        ScaleStep(state, 0.5) with { Halvings = state.Halvings + 1 };
 
-    private static MinimiserState Shorten(MinimiserState minimiser, double factor) =>
-        minimiser with { Step = Array.ConvertAll(minimiser.Step, step => step * factor) };
+    private static MinimiserState ScaleStep(MinimiserState state, double factor) =>
+        state with { Step = Array.ConvertAll(state.Step, step => step * factor) };
 
     // Null if the step was too long.
-    private MinimiserState? TryAccept(MinimiserState minimiser, Derivatives? sums)
+    private MinimiserState? TryAccept(MinimiserState state, Derivatives? sums)
     {
         if (sums is null)
             return null;
-        var point = minimiser.Propose();
+        var point = state.Propose();
         var value = objective.Evaluate(point, sums);
         var canOvershoot = objective.IsWide || !objective.IsQuadratic;
         // The loss of a perfect fit is only a rounding error of its terms.
-        var size = Math.Max(Math.Abs(minimiser.Value), MinLoss * minimiser.FirstValue);
-        if (canOvershoot && value > minimiser.Value + RoundingError * size)
+        var size = Math.Max(Math.Abs(state.Value), MinLoss * state.FirstValue);
+        if (canOvershoot && value > state.Value + RoundingError * size)
             return null;
         var gradient = objective.Differentiate(point, sums);
-        var moved = minimiser with
+        var moved = state with
         {
             Point = point,
             Value = value,
             MeanLoss = sums.Loss / sums.Rows,
             Gradient = gradient,
             Halvings = 0,
-            History = objective.IsWide ? Lbfgs.Remember(minimiser, gradient) : [],
+            History = objective.IsWide ? Lbfgs.Remember(state, gradient) : [],
         };
         var next = objective.IsWide ? PlanLbfgsStep(moved, sums) : PlanNewtonStep(moved, sums);
         if (!canOvershoot || next is not { Status: FitStatus.Running })
             return next;
-        if (minimiser.Sums == 1)
+        if (state.Sums == 1)
             return LimitFirstStep(next);
-        return objective.IsWide ? LimitGrowth(next) : LimitReturn(next, minimiser.Step);
+        return objective.IsWide ? LimitGrowth(next) : LimitReversal(next, state.Step);
     }
 
-    // With a rare outcome, the first step can be a thousand times too long, and would set off the hospitals'
-    // tripwires. Such a step promises to gain far more than the whole loss.
-    private static MinimiserState LimitFirstStep(MinimiserState minimiser)
+    // Shortens a first step whose predicted decrease far exceeds the whole loss. With a rare outcome, that step can be
+    // a thousand times too long, and would trigger the hospitals' manipulation checks.
+    private static MinimiserState LimitFirstStep(MinimiserState state)
     {
-        var promise = Math.Abs(DeterministicSum.Dot(minimiser.Gradient, minimiser.Step));
-        var max = MaxPromise * minimiser.Value;
+        var predictedDecrease = Math.Abs(DeterministicSum.Dot(state.Gradient, state.Step));
+        var max = MaxPredictedDecrease * state.Value;
         // An objective below 0, as Firth's can be, bounds no gain.
-        return promise > max && max > 0 ? Shorten(minimiser, max / promise) : minimiser;
+        return predictedDecrease > max && max > 0 ? ScaleStep(state, max / predictedDecrease) : state;
     }
 
-    // Where a curvature is nearly lost, L-BFGS can leap in any direction.
-    private static MinimiserState LimitGrowth(MinimiserState minimiser)
+    // Limits an L-BFGS step to half the norm of the parameters. Where the curvature is nearly 0, the step is
+    // unreliable.
+    private static MinimiserState LimitGrowth(MinimiserState state)
     {
-        var length = Math.Sqrt(Multiply(minimiser, minimiser.Step, minimiser.Step));
-        var max = Math.Sqrt(Multiply(minimiser, minimiser.Point, minimiser.Point)) / 2;
-        return length > max && max > 0 ? Shorten(minimiser, max / length) : minimiser;
+        var length = Math.Sqrt(ScaledDot(state, state.Step, state.Step));
+        var max = Math.Sqrt(ScaledDot(state, state.Point, state.Point)) / 2;
+        return length > max && max > 0 ? ScaleStep(state, max / length) : state;
     }
 
-    // Beyond a minimum, the loss can be nearly straight. Newton's step back is then far too long, so the search
-    // bisects until that step is short again.
-    private static MinimiserState LimitReturn(MinimiserState minimiser, double[] last)
+    // Applies a trust radius when a step reverses the last one and is longer. Past a minimum the loss can be nearly
+    // linear, so that the Newton step overshoots. The search bisects until that step is short again.
+    private static MinimiserState LimitReversal(MinimiserState state, double[] last)
     {
-        var length = Math.Sqrt(Multiply(minimiser, minimiser.Step, minimiser.Step));
-        var lastLength = Math.Sqrt(Multiply(minimiser, last, last));
-        var turnsBack = Multiply(minimiser, minimiser.Step, last) < 0;
-        var radius = turnsBack && length > lastLength ? lastLength / 2 : minimiser.Radius;
-        if (radius == 0 || length <= radius || minimiser.Bisections == MaxBisections)
-            return minimiser with { Radius = 0 };
-        return Shorten(minimiser, radius / length) with { Radius = radius, Bisections = minimiser.Bisections + 1 };
+        var length = Math.Sqrt(ScaledDot(state, state.Step, state.Step));
+        var lastLength = Math.Sqrt(ScaledDot(state, last, last));
+        var turnsBack = ScaledDot(state, state.Step, last) < 0;
+        var radius = turnsBack && length > lastLength ? lastLength / 2 : state.Radius;
+        if (radius == 0 || length <= radius || state.Bisections == MaxBisections)
+            return state with { Radius = 0 };
+        return ScaleStep(state, radius / length) with { Radius = radius, Bisections = state.Bisections + 1 };
     }
 
     // The dot product in the scale of the first Hessian's diagonal.
-    private static double Multiply(MinimiserState minimiser, double[] one, double[] other) =>
-        minimiser.FirstCurvatures.Select((curvature, i) => Math.Abs(curvature) * one[i] * other[i]).Sum();
+    private static double ScaledDot(MinimiserState state, double[] one, double[] other) =>
+        state.FirstCurvatures.Select((curvature, i) => Math.Abs(curvature) * one[i] * other[i]).Sum();
 
-    private MinimiserState? PlanNewtonStep(MinimiserState minimiser, Derivatives sums)
+    private MinimiserState? PlanNewtonStep(MinimiserState state, Derivatives sums)
     {
-        var free = objective.ListFree(minimiser.Aliased);
+        var free = objective.ListFree(state.Aliased);
         var hessian = objective.Factorise(sums, free);
         // The step has led so far out that rounding hides the curvature.
-        if (free.Except(minimiser.Aliased).Except(hessian.Kept).Any())
+        if (free.Except(state.Aliased).Except(hessian.Kept).Any())
             return null;
-        var next = Aim(minimiser, hessian.Solve(Array.ConvertAll(minimiser.Gradient, slope => -slope)), sums);
+        var next = WithStep(state, hessian.Solve(Array.ConvertAll(state.Gradient, slope => -slope)), sums);
         if (objective.IsQuadratic)
-            return next.Decrement < NewtonTolerance || next.Sums >= MaxQuadraticSums ? Converge(next) : next;
+            return next.Decrement < NewtonTolerance || next.Sums >= MaxQuadraticSums ? MarkConverged(next) : next;
         if (objective.Shape == LossShape.Bounded)
-            return next.Decrement < FirthTolerance ? Converge(next) : next;
-        var moving = Array.FindAll(free, i =>
+            return next.Decrement < FirthTolerance ? MarkConverged(next) : next;
+        var divergingParameters = Array.FindAll(free, i =>
             objective.ReadPenalty(i) == 0 && Math.Abs(next.Step[i]) * Math.Sqrt(next.FirstCurvatures[i]) > LongStep);
-        if (moving.Length == 0)
-            return next.Decrement < NewtonTolerance ? Converge(next) : next;
+        if (divergingParameters.Length == 0)
+            return next.Decrement < NewtonTolerance ? MarkConverged(next) : next;
         // Near a minimum, each step squares the decrement. Under separation, each step only divides it by e.
-        var isSlow = next.Decrement >= minimiser.Decrement / 10;
-        return isSlow && HasSettled(next) ? next with { Status = FitStatus.Separated, Separated = moving } : next;
+        var isSlow = next.Decrement >= state.Decrement / 10;
+        return isSlow && HasSettled(next)
+            ? next with { Status = FitStatus.Separated, Separated = divergingParameters }
+            : next;
     }
 
-    private MinimiserState PlanLbfgsStep(MinimiserState minimiser, Derivatives sums)
+    private MinimiserState PlanLbfgsStep(MinimiserState state, Derivatives sums)
     {
-        var inverse = new double[minimiser.Point.Length];
-        var flat = new List<int>();
-        foreach (var i in objective.ListFree(minimiser.Aliased))
+        var inverseDiagonal = new double[state.Point.Length];
+        var flatParameters = new List<int>();
+        foreach (var i in objective.ListFree(state.Aliased))
         {
-            var min = LostCurvature * minimiser.FirstCurvatures[i];
-            inverse[i] = 1 / (Math.Max(sums.ReadCurvature(i, i), min) + objective.ReadPenalty(i));
+            var min = LostCurvature * state.FirstCurvatures[i];
+            inverseDiagonal[i] = 1 / (Math.Max(sums.ReadCurvature(i, i), min) + objective.ReadPenalty(i));
             if (objective.ReadPenalty(i) == 0 && sums.ReadCurvature(i, i) < min)
-                flat.Add(i);
+                flatParameters.Add(i);
         }
-        var step = Lbfgs.ChooseStep(minimiser.History, minimiser.Gradient, inverse);
-        var next = Aim(minimiser, step, sums) with { Separated = [.. flat] };
+        var step = Lbfgs.ChooseStep(state.History, state.Gradient, inverseDiagonal);
+        var next = WithStep(state, step, sums) with { Separated = [.. flatParameters] };
         // The decrement is only an estimate here, so two in a row must be small.
-        if (Math.Max(minimiser.Decrement, next.Decrement) < LbfgsTolerance)
-            return flat.Count > 0 ? next with { Status = FitStatus.Separated } : Converge(next);
+        if (Math.Max(state.Decrement, next.Decrement) < LbfgsTolerance)
+            return flatParameters.Count > 0 ? next with { Status = FitStatus.Separated } : MarkConverged(next);
         return next;
     }
 
-    private MinimiserState Aim(MinimiserState minimiser, double[] step, Derivatives sums)
+    private MinimiserState WithStep(MinimiserState state, double[] step, Derivatives sums)
     {
-        var gain = Math.Abs(DeterministicSum.Dot(minimiser.Gradient, step));
+        var gain = Math.Abs(DeterministicSum.Dot(state.Gradient, step));
         // A perfect linear fit has no errors that could measure a step.
-        var min = RoundingError * minimiser.FirstValue / sums.Rows;
+        var min = RoundingError * state.FirstValue / sums.Rows;
         var variance = objective.IsQuadratic ? 2 * sums.Loss / Math.Max(1, sums.Rows) : 1;
         var dispersion = Math.Max(min, variance);
-        return minimiser with { Step = step, Decrement = gain == 0 ? 0 : gain / dispersion };
+        return state with { Step = step, Decrement = gain == 0 ? 0 : gain / dispersion };
     }
 
-    private static bool HasSettled(MinimiserState minimiser) =>
-        minimiser.Decrement < SettledGain * (minimiser.Value + 1);
+    private static bool HasSettled(MinimiserState state) =>
+        state.Decrement < SettledDecrement * (state.Value + 1);
 
-    private static MinimiserState Converge(MinimiserState minimiser) =>
-        minimiser with { Point = minimiser.Propose(), Status = FitStatus.Converged };
+    private static MinimiserState MarkConverged(MinimiserState state) =>
+        state with { Point = state.Propose(), Status = FitStatus.Converged };
 
     /// <summary>FA-4063.</summary>
     public static FaultException RefuseScale(string size) => new(new Fault(AnalysisFaults.ScaleUnusable,

@@ -106,8 +106,8 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
             Patients = patients;
             Sets = sets;
             RowWeights = Array.ConvertAll(sets.Rows, patients.GetWeight);
-            var scores = Array.ConvertAll(sets.Rows, row => patients.Score(row, parameters));
-            Likelihood = sets.Weigh(scores, patients.Weights is null ? null : RowWeights);
+            var linearPredictors = Array.ConvertAll(sets.Rows, row => patients.Score(row, parameters));
+            Likelihood = sets.Weigh(linearPredictors, patients.Weights is null ? null : RowWeights);
             for (var i = 0; byTime is not null && i < RowWeights.Length; i++)
                 RowWeights[i] *= byTime(patients.Outcomes.Times[sets.Rows[i]]);
             EventWeights = sets.AverageTiedRows(RowWeights);

@@ -15,7 +15,7 @@ namespace FedActors.Statistics.Fits;
 /// <summary>Sums over the risk sets of one stratum. Events are numbered from the earliest on.</summary>
 internal sealed class RiskSets
 {
-    private readonly List<int> _events = [];                                    // places in Rows
+    private readonly List<int> _events = [];                                    // indices into Rows
     private readonly List<EventRange> _ties = [];
     private readonly EventRange[] _atRisk;                                      // of each row, without its own tie
 
@@ -30,7 +30,7 @@ internal sealed class RiskSets
         var tieTimes = new List<double>();
         for (int first = 0, end; first < rows.Length; first = end)
         {
-            var earlier = _events.Count;
+            var earlierEvents = _events.Count;
             for (end = first; end < rows.Length && times[rows[end]] == times[rows[first]]; end++)
             {
                 if (outcomes.Labels[rows[end]] == 1)
@@ -38,12 +38,15 @@ internal sealed class RiskSets
             }
             for (var i = first; i < end; i++)
             {
-                var missed = outcomes.Entries.IsEmpty ? 0 : CountEventsUntil(outcomes.Entries[rows[i]], tieTimes);
-                _atRisk[i] = new EventRange(missed, outcomes.Labels[rows[i]] == 1 ? earlier : _events.Count);
+                var eventsBeforeEntry = outcomes.Entries.IsEmpty
+                    ? 0
+                    : CountEventsUntil(outcomes.Entries[rows[i]], tieTimes);
+                _atRisk[i] =
+                    new EventRange(eventsBeforeEntry, outcomes.Labels[rows[i]] == 1 ? earlierEvents : _events.Count);
             }
-            if (_events.Count == earlier)
+            if (_events.Count == earlierEvents)
                 continue;
-            _ties.Add(new EventRange(earlier, _events.Count));
+            _ties.Add(new EventRange(earlierEvents, _events.Count));
             tieTimes.Add(times[rows[first]]);
         }
     }
@@ -58,53 +61,53 @@ internal sealed class RiskSets
             .Select(stratum => new RiskSets(outcomes, [.. stratum.Reverse()], isBreslow));
 
     /// <summary>Computes the partial likelihood.</summary>
-    /// <param name="scores">For each row: the log of its relative hazard.</param>
+    /// <param name="linearPredictors">For each row: the log of its relative hazard.</param>
     /// <param name="weights">For each row: how often it counts; null for once.</param>
-    public CoxLoss Weigh(double[] scores, double[]? weights = null)
+    public CoxLoss Weigh(double[] linearPredictors, double[]? weights = null)
     {
-        var largest = TensorPrimitives.Max<double>(scores);
-        var risks = Array.ConvertAll(scores, score => Math.Exp(score - largest));
+        var largest = TensorPrimitives.Max<double>(linearPredictors);
+        var risks = Array.ConvertAll(linearPredictors, linearPredictor => Math.Exp(linearPredictor - largest));
         if (weights is not null)
             TensorPrimitives.Multiply<double>(risks, weights, risks);
         var totals = SumRowsAtRisk(risks);
-        var shared = weights is null ? null : AverageTiedRows(weights);
+        var meanTieWeights = weights is null ? null : AverageTiedRows(weights);
         var loss = 0.0;
         for (var e = 0; e < totals.Length; e++)
         {
-            var own = (weights?[_events[e]] ?? 1) * (scores[_events[e]] - largest);
-            loss += (shared?[e] ?? 1) * Math.Log(totals[e]) - own;
+            var eventTerm = (weights?[_events[e]] ?? 1) * (linearPredictors[_events[e]] - largest);
+            loss += (meanTieWeights?[e] ?? 1) * Math.Log(totals[e]) - eventTerm;
         }
         return new CoxLoss(loss, risks, totals);
     }
 
     /// <summary>For each event: the weighted sum over the rows at risk.</summary>
-    public double[] SumRowsAtRisk(ReadOnlySpan<double> ofRows)
+    public double[] SumRowsAtRisk(ReadOnlySpan<double> rowValues)
     {
         var events = _events.Count;
         var leaving = new double[events + 1];
         var tree = new double[2 * events];
-        for (var i = 0; i < ofRows.Length; i++)
+        for (var i = 0; i < rowValues.Length; i++)
         {
             if (_atRisk[i].First == 0)
-                leaving[_atRisk[i].End] += ofRows[i];
+                leaving[_atRisk[i].End] += rowValues[i];
             else
                 foreach (var node in ListNodes(_atRisk[i]))
-                    tree[node] += ofRows[i];
+                    tree[node] += rowValues[i];
         }
         for (var node = 2; node < tree.Length; node++)
             tree[node] += tree[node / 2];
         var sums = tree[events..];
-        var staying = 0.0;
+        var stillAtRisk = 0.0;
         for (var e = events - 1; e >= 0; e--)
         {
-            staying += leaving[e + 1];
-            sums[e] += staying;
+            stillAtRisk += leaving[e + 1];
+            sums[e] += stillAtRisk;
         }
         foreach (var (first, end) in _ties)
         {
             var tied = 0.0;
             for (var e = first; e < end; e++)
-                tied += ofRows[_events[e]];
+                tied += rowValues[_events[e]];
             for (var e = first; e < end; e++)
                 sums[e] += _isBreslow ? tied : tied * (end - e) / (end - first);
         }
@@ -112,21 +115,21 @@ internal sealed class RiskSets
     }
 
     /// <summary>For each row: the weighted sum over the events at which it is at risk.</summary>
-    public double[] SumEventsAtRisk(ReadOnlySpan<double> ofEvents)
+    public double[] SumEventsAtRisk(ReadOnlySpan<double> eventValues)
     {
-        var before = new double[ofEvents.Length + 1];
-        for (var e = 0; e < ofEvents.Length; e++)
-            before[e + 1] = before[e] + ofEvents[e];
-        double[] tree = [.. new double[ofEvents.Length], .. ofEvents];
-        for (var node = ofEvents.Length - 1; node > 0; node--)
+        var prefixSums = new double[eventValues.Length + 1];
+        for (var e = 0; e < eventValues.Length; e++)
+            prefixSums[e + 1] = prefixSums[e] + eventValues[e];
+        double[] tree = [.. new double[eventValues.Length], .. eventValues];
+        for (var node = eventValues.Length - 1; node > 0; node--)
             tree[node] = tree[2 * node] + tree[2 * node + 1];
         var sums = Array.ConvertAll(
-            _atRisk, range => range.First == 0 ? before[range.End] : ListNodes(range).Sum(node => tree[node]));
+            _atRisk, range => range.First == 0 ? prefixSums[range.End] : ListNodes(range).Sum(node => tree[node]));
         foreach (var (first, end) in _ties)
         {
             var tied = 0.0;
             for (var e = first; e < end; e++)
-                tied += _isBreslow ? ofEvents[e] : ofEvents[e] * (end - e) / (end - first);
+                tied += _isBreslow ? eventValues[e] : eventValues[e] * (end - e) / (end - first);
             for (var e = first; e < end; e++)
                 sums[_events[e]] += tied;
         }
@@ -134,12 +137,12 @@ internal sealed class RiskSets
     }
 
     /// <summary>For each row with an event: the mean over the events at its time. 0 for a censored row.</summary>
-    public double[] AverageOwnTie(double[] ofEvents)
+    public double[] AverageOwnTie(double[] eventValues)
     {
         var means = new double[Rows.Length];
         foreach (var (first, end) in _ties)
         {
-            var mean = ofEvents[first..end].Average();
+            var mean = eventValues[first..end].Average();
             for (var e = first; e < end; e++)
                 means[_events[e]] = mean;
         }
@@ -147,9 +150,9 @@ internal sealed class RiskSets
     }
 
     /// <summary>For each event: the mean over the rows that have an event at its time.</summary>
-    public double[] AverageTiedRows(double[] ofRows)
+    public double[] AverageTiedRows(double[] rowValues)
     {
-        var means = AverageOwnTie([.. _events.Select(index => ofRows[index])]);
+        var means = AverageOwnTie([.. _events.Select(index => rowValues[index])]);
         return [.. _events.Select(position => means[position])];
     }
 

@@ -31,12 +31,12 @@ internal static class Tripwire
     public static void Check(PatientTable rows, double[] parameters)
     {
         // The rows of the pairs lie all over the matrix. Reading all rows in their order is faster.
-        var scores = new double[rows.Rows];
-        for (var row = 0; row < scores.Length; row++)
-            scores[row] = rows.Score(row, parameters);
+        var linearPredictors = new double[rows.Rows];
+        for (var row = 0; row < linearPredictors.Length; row++)
+            linearPredictors[row] = rows.Score(row, parameters);
         Check(rows, pair =>
         {
-            var gap = scores[pair.Lower] - scores[pair.Higher];
+            var gap = linearPredictors[pair.Lower] - linearPredictors[pair.Higher];
             if (rows.Offsets is not { } offsets)
                 return gap;
             // No sum has chosen the offsets. So they can excuse a gap, but never cause one.
@@ -46,13 +46,14 @@ internal static class Tripwire
     }
 
     /// <summary>For a model with one linear predictor for each class.</summary>
-    /// <param name="score">Gives the linear predictor of a row for the class with a label.</param>
+    /// <param name="linearPredictor">Gives the linear predictor of a row for the class with a label.</param>
     /// <inheritdoc cref="Check(PatientTable, double[])" path="/exception"/>
-    public static void CheckClasses(PatientTable rows, Func<int, int, double> score)
+    public static void CheckClasses(PatientTable rows, Func<int, int, double> linearPredictor)
     {
         Check(rows, pair => Prefer(pair.Higher, pair.Lower) + Prefer(pair.Lower, pair.Higher));
 
-        double Prefer(int row, int other) => score(row, (int)rows.Labels[other]) - score(row, (int)rows.Labels[row]);
+        double Prefer(int row, int other) =>
+            linearPredictor(row, (int)rows.Labels[other]) - linearPredictor(row, (int)rows.Labels[row]);
     }
 
     private static void Check(PatientTable rows, Func<OutcomePair, double> measureGap)

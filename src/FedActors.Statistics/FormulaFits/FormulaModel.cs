@@ -13,7 +13,7 @@ namespace FedActors.Statistics.FormulaFits;
 /// <summary>A formula with its family: it turns a hospital's records into the rows of a fit.</summary>
 public sealed class FormulaModel
 {
-    private readonly ConditionalWeakTable<PatientRecords, Tabulated> _tables = [];
+    private readonly ConditionalWeakTable<PatientRecords, Tabulated> _tableCache = [];
 
     /// <exception cref="FaultException">FA-1070: the formula does not suit the family.</exception>
     public FormulaModel(Formula formula, ModelSpec spec)
@@ -74,7 +74,7 @@ public sealed class FormulaModel
         return coefficients;
     }
 
-    /// <summary>The result with the formula, and with the words for its outcome, terms and coefficients.</summary>
+    /// <summary>The result with the formula, and with the labels of its outcome, terms and coefficients.</summary>
     public JobResult AddNames(JobResult result, Design design)
     {
         var coefficients = ListCoefficients(design);
@@ -82,20 +82,22 @@ public sealed class FormulaModel
         result = result.AddLabel(ResultRoles.Outcome, Spec.NameOutcome(design, Labels))
             .AddLabel(ResultRoles.Family, Spec.PredictsRisks ? ResultRoles.Risk : "");
         result = AddLead(result, coefficients);
-        result = coefficients.Aggregate(result, (soFar, one) => soFar.AddLabel(one.Name, one.Label));
-        result = Formula.Terms.Aggregate(result, (soFar, term) => soFar.AddLabel(term.Name, Labels.Name(term)));
+        foreach (var coefficient in coefficients)
+            result = result.AddLabel(coefficient.Name, coefficient.Label);
+        foreach (var term in Formula.Terms)
+            result = result.AddLabel(term.Name, Labels.Name(term));
         string[] baselines = [.. coefficients.Where(one => !Formula.Terms.Contains(one.Term!)).Select(one => one.Name)];
         return baselines is [] or [DesignColumn.Intercept] ? result : result.With(ResultRoles.Baselines, baselines);
     }
 
     /// <summary>Sentences that say what the coefficients mean.</summary>
-    /// <param name="levelsOf">The levels of a category that have a place in the design.</param>
-    public IEnumerable<string> DescribeTerms(Func<Variable, ImmutableArray<int>> levelsOf)
+    /// <param name="getLevels">The levels of a category that have a place in the design.</param>
+    public IEnumerable<string> DescribeTerms(Func<Variable, ImmutableArray<int>> getLevels)
     {
         foreach (var sentence in Spec.DescribeOutcome())
             yield return sentence;
         var references = Formula.Variables.Where(one => one.Value.Kind == ValueKind.Category)
-            .Select(one => $"{Labels.Name(one.Value)} = {Labels.NameLevel(one.Value, levelsOf(one)[0])}").ToList();
+            .Select(one => $"{Labels.Name(one.Value)} = {Labels.NameLevel(one.Value, getLevels(one)[0])}").ToList();
         if (references.Count > 0)
             yield return $"The reference categories are {string.Join(", ", references)}.";
         if (Formula.Variables.Any(variable => variable.Spline is not null))
@@ -127,22 +129,23 @@ public sealed class FormulaModel
         IsMixed = Formula.HasRandomIntercept,
     };
 
-    /// <summary>The rows of a fit. All sums of a job share them, because they take longer than a sum.</summary>
+    /// <summary>Builds the rows of a fit, and caches them: building them takes longer than one iteration.</summary>
     /// <param name="records">They have every value.</param>
     /// <param name="weights">One for each record; null if each counts once.</param>
     public PatientTable Tabulate(Design design, PatientRecords records, double[]? weights)
     {
         ImmutableArray<string> names = [.. design.Columns.Select(column => column.Name)];
-        var isKnown = _tables.TryGetValue(records, out var known) && known.Table.FeatureNames.SequenceEqual(names)
-            && known.Weights.AsSpan().SequenceEqual(weights);
-        if (isKnown)
-            return known!.Table;
+        var isCached = _tableCache.TryGetValue(records, out var cached)
+            && cached.Table.FeatureNames.SequenceEqual(names)
+            && cached.Weights.AsSpan().SequenceEqual(weights);
+        if (isCached)
+            return cached!.Table;
         var table = TabulateOnce(design, records, weights);
-        _tables.AddOrUpdate(records, new Tabulated(table, weights));
+        _tableCache.AddOrUpdate(records, new Tabulated(table, weights));
         return table;
     }
 
-    /// <summary>As <see cref="Tabulate"/>, but nothing keeps the rows.</summary>
+    /// <summary>As <see cref="Tabulate"/>, but without caching.</summary>
     /// <remarks>Any <paramref name="labels"/> take the place of the records' own outcomes.</remarks>
     public PatientTable TabulateOnce(
         Design design, PatientRecords records, double[]? weights, double[]? labels = null) =>
@@ -170,13 +173,14 @@ public sealed class FormulaModel
         };
     }
 
-    // The first coefficient that means something alone. One part of a curve does not.
+    // Marks the first coefficient that can be interpreted alone: a main effect that is no spline, and whose columns no
+    // other variable reads.
     private JobResult AddLead(JobResult result, List<Coefficient> coefficients)
     {
         var columns = Formula.Variables.SelectMany(variable => variable.Value.Columns).ToList();
         var lead = coefficients.Find(
             one => Formula.Terms.Contains(one.Term!) && one.Term!.Variables is [{ Spline: null } only]
-            && only.Value.Columns.All(own => columns.Count(other => other == own) == 1));
+            && only.Value.Columns.All(name => columns.Count(other => other == name) == 1));
         if (lead is null)
             return result;
         var interacts =

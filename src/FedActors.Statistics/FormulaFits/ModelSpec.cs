@@ -23,10 +23,11 @@ public sealed record FinishedFit(Design Design, Estimates Estimates, AnalysisSta
 
     public FitMethod Method => Estimates.Method;
 
-    /// <summary>Every advice that sets a key gets its words here.</summary>
+    /// <summary>Formats the advice to set a key to a value; returns null if the job does not allow that
+    /// setting.</summary>
     public Proposal Propose { get; init; } = (_, _) => null;
 
-    /// <summary>A sentence with those of these alternatives that the job can have.</summary>
+    /// <summary>Builds a sentence that suggests those of the alternative settings that the job allows.</summary>
     /// <returns>It begins with a space. Empty if the job can have none of them.</returns>
     public string Advise(params (string Key, string Value)[] changes)
     {
@@ -35,14 +36,14 @@ public sealed record FinishedFit(Design Design, Estimates Estimates, AnalysisSta
     }
 }
 
-/// <summary>A family of regression, bound to a formula: its outcome, its likelihood, its options and its words. The
-/// rest of a regression knows a family only through this class.</summary>
+/// <summary>A regression family bound to a formula: its outcome, likelihood, options and report texts. The rest of a
+/// regression accesses a family only through this class.</summary>
 public abstract class ModelSpec(Formula formula)
 {
     /// <summary>For a survival model: its event.</summary>
     public abstract Expression Outcome { get; }
 
-    /// <summary>Completes "We fitted".</summary>
+    /// <summary>The model's name in the methods text, such as "a multinomial logistic regression".</summary>
     public abstract string Title { get; }
 
     public abstract ModelOptions Options { get; }
@@ -57,7 +58,7 @@ public abstract class ModelSpec(Formula formula)
         _ => InterceptKind.None,
     };
 
-    /// <summary>Completes "We fitted the model by".</summary>
+    /// <summary>The estimation method in the methods text.</summary>
     public virtual string Criterion => "maximum likelihood";
 
     /// <summary>What exp(coefficient) is called; null if it has no meaning.</summary>
@@ -67,7 +68,7 @@ public abstract class ModelSpec(Formula formula)
     /// for the identity. Null if the public coefficients predict nothing, or if we have no such function.</summary>
     public virtual string? InverseLink => null;
 
-    /// <summary>Whether the mean outcome is the chance of an event.</summary>
+    /// <summary>Whether the mean outcome is the probability of an event.</summary>
     public virtual bool PredictsRisks => false;
 
     /// <summary>The errors for <c>errors = hc0</c>. The rows of one record are not independent.</summary>
@@ -84,7 +85,7 @@ public abstract class ModelSpec(Formula formula)
 
     protected Formula Formula => formula;
 
-    // A job's other model only weighs the rows.
+    // False for the propensity model, which only weights the rows.
     private bool IsMain => Formula.Key is "formula" or ModelDesign.InputsKey;
 
     public bool Allows(ModelOptions option) => Options.HasFlag(option);
@@ -118,7 +119,7 @@ public abstract class ModelSpec(Formula formula)
     }
 
     /// <param name="terms">The bound formula, or the same with other terms.</param>
-    /// <param name="levelsOf">The levels of a category that have a place in the design.</param>
+    /// <param name="levelsOf">The levels of a category that occur in the design.</param>
     public virtual Design CreateDesign(Formula terms, Func<Variable, ImmutableArray<int>> levelsOf) =>
         new(terms, hasOtherIntercept: Intercept is InterceptKind.EachHospital or InterceptKind.Thresholds, levelsOf);
 
@@ -139,7 +140,7 @@ public abstract class ModelSpec(Formula formula)
     public virtual IEnumerable<Coefficient> ListCoefficients(Design design, List<Coefficient> columns, Labels labels) =>
         columns;
 
-    /// <summary>A reader must know in which direction a ratio above 1 points.</summary>
+    /// <summary>The label of the outcome, which tells the reader what a ratio above 1 means.</summary>
     public virtual string NameOutcome(Design design, Labels labels) => labels.NameEvent(Outcome);
 
     /// <summary>The <see cref="Title"/>, if the fit has not ended with a simpler model.</summary>

@@ -19,16 +19,16 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Imputation;
 
-/// <summary>The sums that impute. See Imputation.md.</summary>
+/// <summary>The stage whose secure sums fit the imputation models. See Imputation.md.</summary>
 internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int patientsPerCoefficient) : IAnalysis
 {
-    private const int MaxSumsOfClasses = 15;
+    private const int MaxCategoricalIterations = 15;
 
     // A normal prior with a deviation of about 3. It keeps a model finite if it predicts a class perfectly.
-    private const double Prior = 0.1;
+    private const double PriorPrecision = 0.1;
 
     // The squared length of Newton's last step, in standard errors. That step then leaves no relevant error.
-    private const double NearEnough = 0.01;
+    private const double ConvergenceTolerance = 0.01;
 
     private const double AliasTolerance = 1e-11;
 
@@ -36,7 +36,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
 
     public AnalysisLimits Limits { get; } =
         new(1 + plan.Settings.Maxit * plan.ListPredictors(FormulaModel.ListAllLevels)
-        .Take(plan.Targets.Length).Sum(one => one.Classes.IsEmpty ? 1 : MaxSumsOfClasses))
+        .Take(plan.Targets.Length).Sum(one => one.Classes.IsEmpty ? 1 : MaxCategoricalIterations))
     {
         Sums = [FitQuestion.Sums],
         Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
@@ -65,13 +65,13 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         return [.. Enumerable.Repeat(cycle, cycle.Length > 1 ? plan.Settings.Maxit : 1).SelectMany(columns => columns)];
     }
 
-    /// <summary>After this part.</summary>
+    /// <summary>Returns the warnings about the imputation. Call it after this stage has finished.</summary>
     public ImputationWarnings ReadConcerns(AnalysisState state) =>
         new(plan, main.Cohort.Read(state), ReadModels(state), state.Find<Chains>()!.Aliased);
 
     /// <summary>Runs at a hospital, after this part.</summary>
     public Completed Complete(AnalysisState state, JobPatients patients, int imputation) =>
-        Open(state, patients).Complete(state.Find<Chains>()!.Draws, imputation);
+        GetCompletedRecords(state, patients).Complete(state.Find<Chains>()!.Draws, imputation);
 
     /// <exception cref="FaultException">Too few patients have a column to fit its model.</exception>
     public AnalysisState Start(AnalysisState before)
@@ -80,13 +80,14 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         var predictors = plan.ListPredictors(counts.ListLevels);
         foreach (var (column, missing) in CountMissing(before).Index().Where(one => one.Item > 0))
         {
-            var known = counts.Used - missing;
-            if (known == 0 || predictors[column].Width == 0)
+            var observedPatients = counts.Used - missing;
+            if (observedPatients == 0 || predictors[column].Width == 0)
                 throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
                     $"'{plan.Name(column)}' has at most one value, so nothing can predict its missing values.",
                     "Leave it out of the job.");
             EventsPerVariableRule.Check(
-                ImputationModels.CountParameters(predictors, column), known, patientsPerCoefficient, "job.mice");
+                ImputationModels.CountParameters(predictors, column), observedPatients, patientsPerCoefficient,
+                "job.mice");
         }
         return before;
     }
@@ -94,7 +95,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     public Step? NextStep(AnalysisState state)
     {
         if (state.Find<Chains>() is not { } chains)
-            return AskForMoments(state);
+            return CreateMomentsStep(state);
         if (Schedule(state).Skip(chains.Draws.Length).ToList() is not [var column, ..])
             return null;
         var question =
@@ -108,21 +109,22 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     {
         var totals = MultiWordEncoding.Read(sum.Totals.AsSpan());
         if (state.Find<Chains>() is not { } chains)
-            return state.With(new Chains(Require(totals), Draws: [], Searches: [], Aliased: []));
+            return state.With(new Chains(RequireFinite(totals), Draws: [], Searches: [], Aliased: []));
         var column = Schedule(state)[chains.Draws.Length];
         var models = ReadModels(state);
         var parts = totals?.Chunk(Measure(models, column)).ToArray();
-        var known = main.Cohort.Read(state).Used - CountMissing(state)[column];
+        var observedPatients = main.Cohort.Read(state).Used - CountMissing(state)[column];
         if (models.FindLikelihood(column) is not { Parameters: var size })
-            return state.With(DrawNumbers(chains, column, Require(parts), models.CountInputs(column), known));
+            return state.With(
+                DrawLinearModel(chains, column, RequireFinite(parts), models.CountInputs(column), observedPatients));
         // A number that is too large halves the step of each imputation.
         var sums = parts?.Select(part => Derivatives.Read(part, size)).ToArray() ?? new Derivatives?[Imputations];
-        return state.With(AdvanceClasses(chains, column, sums, size));
+        return state.With(AdvanceCategoricalModel(chains, column, sums, size));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    private static T Require<T>(T? totals) where T : class => totals ?? throw Minimiser.RefuseScale("large");
+    private static T RequireFinite<T>(T? totals) where T : class => totals ?? throw Minimiser.RefuseScale("large");
 
     private static int Measure(ImputationModels models, int column) => models.FindLikelihood(column) is { } likelihood
         ? Derivatives.Measure(likelihood.Parameters)
@@ -137,51 +139,54 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         return MinimiserState.Begin(last?.Parameters[imputation] ?? new double[parameters]);
     }
 
-    private static Chains DrawNumbers(Chains chains, int column, double[][] products, int inputs, double patients)
+    private static Chains DrawLinearModel(Chains chains, int column, double[][] products, int inputs, double patients)
     {
         var random = new SharedRandomDraws(chains.Draws.Length);
         var parameters = new List<double[]>();
         var isAliased = false;
-        foreach (var own in products)
+        foreach (var crossProducts in products)
         {
             var factors = new Cholesky(Read, Enumerable.Range(0, inputs), AliasTolerance);
-            double[] right = [.. Enumerable.Range(0, inputs).Select(k => Read(k, inputs))];
-            var best = factors.Solve(right);
-            var squares = Math.Max(0, Read(inputs, inputs) - DeterministicSum.Dot(best, right));
-            var deviation = Math.Sqrt(squares / random.DrawChiSquare(Math.Max(2, patients - factors.Kept.Count)));
+            double[] xty = [.. Enumerable.Range(0, inputs).Select(k => Read(k, inputs))];
+            var leastSquares = factors.Solve(xty);
+            var residualSquares = Math.Max(0, Read(inputs, inputs) - DeterministicSum.Dot(leastSquares, xty));
+            var deviation =
+                Math.Sqrt(residualSquares / random.DrawChiSquare(Math.Max(2, patients - factors.Kept.Count)));
             var errors = factors.Scatter(random.DrawNormals(inputs));
-            parameters.Add([.. best.Zip(errors, (estimate, error) => estimate + deviation * error), deviation]);
+            parameters.Add([.. leastSquares.Zip(errors, (estimate, error) => estimate + deviation * error), deviation]);
             isAliased |= factors.Kept.Count < inputs;
 
-            double Read(int i, int j) => own[PackedSymmetricMatrix.Locate(inputs + 1, i, j)];
+            double Read(int i, int j) => crossProducts[PackedSymmetricMatrix.Locate(inputs + 1, i, j)];
         }
         return chains.Add(new Draw(column, [.. parameters]), isAliased);
     }
 
-    private Chains AdvanceClasses(Chains chains, int column, Derivatives?[] sums, int size)
+    private Chains AdvanceCategoricalModel(Chains chains, int column, Derivatives?[] sums, int size)
     {
-        var objective = new Objective(size, LossShape.Convex, new Ridge([.. Enumerable.Repeat(Prior, size)]));
-        var minimiser = new Minimiser(objective, MaxSumsOfClasses);
+        var objective = new Objective(size, LossShape.Convex, new Ridge([.. Enumerable.Repeat(PriorPrecision, size)]));
+        var minimiser = new Minimiser(objective, MaxCategoricalIterations);
         MinimiserState[] searches =
-            [.. sums.Select((own, k) => minimiser.Advance(FindSearch(chains, column, k, size), own))];
-        if (Array.TrueForAll(searches, minimiserState => minimiserState is { Halvings: 0, Decrement: < NearEnough }))
+            [.. sums.Select((derivatives, k) => minimiser.Advance(FindSearch(chains, column, k, size), derivatives))];
+        if (Array.TrueForAll(
+            searches, minimiserState => minimiserState is { Halvings: 0, Decrement: < ConvergenceTolerance }))
         {
             var random = new SharedRandomDraws(chains.Draws.Length);
-            var parameters = searches.Zip(sums, double[] (search, own) =>
+            var parameters = searches.Zip(sums, double[] (search, derivatives) =>
             {
-                var errors = objective.Factorise(own!, Enumerable.Range(0, size)).Scatter(random.DrawNormals(size));
+                var errors = objective.Factorise(derivatives!, Enumerable.Range(0, size))
+                    .Scatter(random.DrawNormals(size));
                 return [.. search.Propose().Zip(errors, (estimate, error) => estimate + error)];
             });
             return chains.Add(new Draw(column, [.. parameters]), Array.Exists(searches, one => one.Aliased.Length > 0));
         }
-        if (searches[0].Sums < MaxSumsOfClasses)
+        if (searches[0].Sums < MaxCategoricalIterations)
             return chains with { Searches = searches };
         throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
             $"The model that imputes '{plan.Name(column)}' has not converged.",
             "Look for extreme values in the other columns. Or add this column to the list mice.complete.");
     }
 
-    private SumStep AskForMoments(AnalysisState state)
+    private SumStep CreateMomentsStep(AnalysisState state)
     {
         var predictors = plan.ListPredictors(main.Cohort.Read(state).ListLevels);
         return new SumStep("impute", main.Job, TableQuestion.AskForReals(
@@ -192,7 +197,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     private ImputationModels ReadModels(AnalysisState state) =>
         new(plan.ListPredictors(main.Cohort.Read(state).ListLevels), state.Find<Chains>()!.Moments);
 
-    private CompletedRecords Open(AnalysisState state, JobPatients patients) => _completed.GetValue(
+    private CompletedRecords GetCompletedRecords(AnalysisState state, JobPatients patients) => _completed.GetValue(
         main.Cohort.Selection.Apply(patients),
         records => new CompletedRecords(records, plan, ReadModels(state), main.CreateDesign(state), main.Job.Name));
 
@@ -202,24 +207,26 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         cancellationToken.ThrowIfCancellationRequested();
         var chains = state.Find<Chains>()!;
         var models = ReadModels(state);
-        var known = Open(state, patients).ListKnown(chains.Draws, imputation, column);
+        var observedRows = GetCompletedRecords(state, patients).ListKnown(chains.Draws, imputation, column);
         if (models.FindLikelihood(column) is not { } likelihood)
         {
-            var rows = Enumerable.Range(0, known.Rows)
-                .Select(double[] (row) => [.. known.Row(row), models.Standardise(column, known.Labels[row])]);
-            var products = OuterProducts.Sum(rows, known.Features + 1);
+            var rows = Enumerable.Range(0, observedRows.Rows)
+                .Select(
+                    double[] (row) => [.. observedRows.Row(row), models.Standardise(column, observedRows.Labels[row])]);
+            var products = OuterProducts.Sum(rows, observedRows.Features + 1);
             if (plan.HasOwnIntercepts)
-                HospitalIntercepts.Profile(products, known.Features + 1);
+                HospitalIntercepts.Profile(products, observedRows.Features + 1);
             return products;
         }
         var point = FindSearch(chains, column, imputation, likelihood.Parameters).Propose();
-        likelihood.Judge(known, point);
+        likelihood.Judge(observedRows, point);
         if (plan.HasOwnIntercepts)
-            return HospitalIntercepts.Profile(likelihood, known, point).ToNumbers();
-        return likelihood.Differentiate(known, point).ToNumbers();
+            return HospitalIntercepts.Profile(likelihood, observedRows, point).ToNumbers();
+        return likelihood.Differentiate(observedRows, point).ToNumbers();
     }
 
-    /// <param name="Searches">Of the column in turn, if it has classes and has had a sum.</param>
+    /// <param name="Searches">The minimiser's state for each imputation while a categorical column is being fitted;
+    /// otherwise empty.</param>
     [StatePart("chained-equations")]
     private sealed record Chains(double[] Moments, ImmutableArray<Draw> Draws, MinimiserState[] Searches, int[] Aliased)
     {

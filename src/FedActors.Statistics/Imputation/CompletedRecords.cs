@@ -28,11 +28,11 @@ internal sealed class CompletedRecords
     private readonly double[][] _observed;                          // by predictor and record, on the predictor's scale
     private readonly int[][] _missing;                              // by target
     private readonly List<ImputedColumn> _columns;
-    private readonly List<(DeclaredColumn Column, double[] Values)> _others;
+    private readonly List<(DeclaredColumn Column, double[] Values)> _completeColumns;
 
     // By imputation and target: one value for each missing value, on the predictor's scale.
-    private readonly Dictionary<(int Imputation, int Column), double[]> _filled = [];
-    private ImmutableArray<Draw> _applied = [];
+    private readonly Dictionary<(int Imputation, int Column), double[]> _imputedValues = [];
+    private ImmutableArray<Draw> _appliedDraws = [];
 
     /// <param name="design">Knows the levels that patients have.</param>
     public CompletedRecords(
@@ -48,12 +48,13 @@ internal sealed class CompletedRecords
         _missing = [.. plan.Targets.Select(
             (_, k) => Enumerable.Range(0, patientHashes.Length).Where(i => double.IsNaN(_observed[k][i])).ToArray())];
         _columns = [.. plan.Imputed.Select((_, column) => new ImputedColumn(plan, column, records))];
-        var read = plan.ListColumns(
+        var requiredColumns = plan.ListColumns(
             [.. plan.Model.Formula.Inputs, .. plan.Model.Survival?.Values ?? [plan.Model.Outcome]]);
-        _others = [.. read.Except(plan.Imputed).Select(column => (column, Expression.Read(column).Evaluate(records)))];
+        _completeColumns = [.. requiredColumns.Except(plan.Imputed)
+            .Select(column => (column, Expression.Read(column).Evaluate(records)))];
     }
 
-    private IEnumerable<int> All => Enumerable.Range(0, _observed[0].Length);
+    private IEnumerable<int> RecordIndices => Enumerable.Range(0, _observed[0].Length);
 
     /// <summary>The patients who have a column, as rows of that column's model.</summary>
     /// <param name="draws">All so far, in order.</param>
@@ -66,17 +67,18 @@ internal sealed class CompletedRecords
     public Completed Complete(ImmutableArray<Draw> draws, int imputation)
     {
         var values = Read(draws, imputation);
-        return new Completed(Tabulate(values, [.. All]), _plan.ImputesOutcome ? values[_columns.Count] : null);
+        return new Completed(
+            Tabulate(values, [.. RecordIndices]), _plan.ImputesOutcome ? values[_columns.Count] : null);
     }
 
     private PatientTable ListKnown(double[][] values, int column)
     {
-        int[] known = [.. All.Where(i => !double.IsNaN(_observed[column][i]))];
+        int[] observedRows = [.. RecordIndices.Where(i => !double.IsNaN(_observed[column][i]))];
         var width = _models.CountInputs(column);
-        var inputs = new double[known.Length * width];
-        foreach (var (row, record) in known.Index())
+        var inputs = new double[observedRows.Length * width];
+        foreach (var (row, record) in observedRows.Index())
             _models.Encode(values, record, column).CopyTo(inputs, row * width);
-        var outcomes = Outcomes.Real(Array.ConvertAll(known, record => values[column][record]));
+        var outcomes = Outcomes.Real(Array.ConvertAll(observedRows, record => values[column][record]));
         return new PatientTable([.. Enumerable.Range(0, width).Select(k => $"{k}")], inputs, outcomes);
     }
 
@@ -84,25 +86,27 @@ internal sealed class CompletedRecords
     {
         lock (_lock)
         {
-            var done = Continues(draws) ? _applied.Length : 0;
-            if (done == 0)
-                _filled.Clear();
+            var appliedCount = ExtendsAppliedDraws(draws) ? _appliedDraws.Length : 0;
+            if (appliedCount == 0)
+                _imputedValues.Clear();
             // If a draw throws, the next call begins anew.
-            _applied = [];
-            foreach (var (step, draw) in draws.Index().Skip(done))
+            _appliedDraws = [];
+            foreach (var (step, draw) in draws.Index().Skip(appliedCount))
                 Apply(draw, step);
-            _applied = draws;
-            return Fill(imputation);
+            _appliedDraws = draws;
+            return GetFilledValues(imputation);
         }
     }
 
-    // Each draw depends on all earlier ones.
-    private bool Continues(ImmutableArray<Draw> draws) => _applied.IsEmpty || (_applied.Length <= draws.Length
-        && _applied[^1].Parameters[0].SequenceEqual(draws[_applied.Length - 1].Parameters[0]));
+    // Whether the draws continue those already applied. Each draw depends on all earlier draws, so comparing the last
+    // is enough.
+    private bool ExtendsAppliedDraws(ImmutableArray<Draw> draws) =>
+        _appliedDraws.IsEmpty || (_appliedDraws.Length <= draws.Length
+        && _appliedDraws[^1].Parameters[0].SequenceEqual(draws[_appliedDraws.Length - 1].Parameters[0]));
 
-    private double[][] Fill(int imputation) => [.. _observed.Select((observed, column) =>
+    private double[][] GetFilledValues(int imputation) => [.. _observed.Select((observed, column) =>
     {
-        if (!_filled.TryGetValue((imputation, column), out var imputed))
+        if (!_imputedValues.TryGetValue((imputation, column), out var imputed))
             return observed;
         double[] values = [.. observed];
         foreach (var (record, value) in _missing[column].Zip(imputed))
@@ -116,44 +120,45 @@ internal sealed class CompletedRecords
         foreach (var (imputation, parameters) in draw.Parameters.Index())
         {
             var seed = HMACSHA256.HashData(_secret, MemoryMarshal.AsBytes<int>([step, imputation]));
-            var secret = new SplitMix64(BitConverter.ToUInt64(seed));
-            var values = Fill(imputation);
-            var impute = BindDraw(column, ListKnown(values, column), parameters, secret);
+            var random = new SplitMix64(BitConverter.ToUInt64(seed));
+            var values = GetFilledValues(imputation);
+            var impute = CreateImputer(column, ListKnown(values, column), parameters, random);
             values[column] = [.. values[column]];
-            var open = _missing[column];
-            for (var tries = 0; tries < MaxTries && open.Length > 0; tries++)
+            var pendingRecords = _missing[column];
+            for (var tries = 0; tries < MaxTries && pendingRecords.Length > 0; tries++)
             {
-                foreach (var record in open)
+                foreach (var record in pendingRecords)
                     values[column][record] = impute(_models.Encode(values, record, column));
-                open = _plan.IsOutcome(column) ? [] : ListUnusable(column, values, open);
+                pendingRecords = _plan.IsOutcome(column) ? [] : ListUnusable(column, values, pendingRecords);
             }
             // An unusable value must not count as the reference of its category.
-            foreach (var record in open)
+            foreach (var record in pendingRecords)
                 values[column][record] = double.NaN;
-            _filled[(imputation, column)] = Array.ConvertAll(_missing[column], record => values[column][record]);
+            _imputedValues[(imputation, column)] = Array.ConvertAll(_missing[column], record => values[column][record]);
         }
     }
 
-    // Gives a function from a patient's inputs to her value.
-    private Func<double[], double> BindDraw(int column, PatientTable known, double[] parameters, SplitMix64 secret)
+    // Checks the drawn parameters, and returns a function that imputes a value from a patient's predictors.
+    private Func<double[], double> CreateImputer(
+        int column, PatientTable observedRows, double[] parameters, SplitMix64 random)
     {
-        _models.Judge(column, known, parameters);
+        _models.Judge(column, observedRows, parameters);
         if (_plan.HasOwnIntercepts)
-            parameters = HospitalIntercepts.DrawShift(_models, column, known, parameters, secret);
+            parameters = HospitalIntercepts.DrawShift(_models, column, observedRows, parameters, random);
         if (!_plan.IsMatched(column))
-            return inputs => _models.Impute(column, inputs, parameters, secret);
-        if (known.Rows >= MatchingDonors.Min)
-            return new MatchingDonors(known, parameters, secret).Match;
-        return inputs => Math.Max(0, Math.Round(_models.Impute(column, inputs, parameters, secret)));
+            return inputs => _models.Impute(column, inputs, parameters, random);
+        if (observedRows.Rows >= MatchingDonors.Min)
+            return new MatchingDonors(observedRows, parameters, random).Match;
+        return inputs => Math.Max(0, Math.Round(_models.Impute(column, inputs, parameters, random)));
     }
 
-    // Such as a number below 0 in a logarithm, or a level that no patient has. A term waits for its other missing
-    // values.
+    // Lists the records whose imputed value makes a term invalid, such as a negative number in a logarithm, or a level
+    // that no patient has. Terms with another input that is still missing are not checked.
     private int[] ListUnusable(int column, double[][] values, int[] records)
     {
         var table = Tabulate(values, records);
-        var own = table.Table.Find(_plan.Imputed[column].Name)!;
-        var unusable = new SortedSet<int>(records.Where((_, row) => own.IsMissing(row)));
+        var imputedColumn = table.Table.Find(_plan.Imputed[column].Name)!;
+        var unusable = new SortedSet<int>(records.Where((_, row) => imputedColumn.IsMissing(row)));
         foreach (var reader in _columns[column].Readers)
         {
             var sources = reader.Value.Columns.Select(name => table.Table.Find(name)!).ToList();
@@ -173,7 +178,8 @@ internal sealed class CompletedRecords
         var imputed = _columns.Select((column, k) =>
             ToColumn(_plan.Imputed[k], Array.ConvertAll(records, record => column.Read(record, values[k][record]))));
         var columns = imputed.Concat(
-            _others.Select(other => ToColumn(other.Column, Array.ConvertAll(records, record => other.Values[record]))));
+            _completeColumns.Select(
+                other => ToColumn(other.Column, Array.ConvertAll(records, record => other.Values[record]))));
         int[] rows = [.. Enumerable.Range(0, records.Length)];
         return new PatientRecords(new Table([.. columns], rows.Length), rows, rows);
     }

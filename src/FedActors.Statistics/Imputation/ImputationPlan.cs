@@ -27,7 +27,7 @@ internal sealed class ImputationPlan
 {
     private const string Key = "mice";
 
-    private readonly List<Expression> _given;
+    private readonly List<Expression> _fixedPredictors;
     private readonly Dictionary<string, InvertibleTransform> _scales;
 
     private ImputationPlan(FormulaModel model, MiceSettings settings)
@@ -38,26 +38,29 @@ internal sealed class ImputationPlan
         List<Expression> terms = [.. formula.Variables.Select(one => one.Value)];
         List<Expression> auxiliary = [.. Bind(settings.Auxiliary, "auxiliary")];
         List<Expression> fixedValues = [.. formula.Offsets, .. formula.Strata.Select(one => one.Value)];
-        var ofOutcome = ListColumns(model.Survival?.Values ?? [model.Outcome]);
-        var read = ListColumns(terms.Concat(auxiliary));
+        var outcomeColumns = ListColumns(model.Survival?.Values ?? [model.Outcome]);
+        var inputColumns = ListColumns(terms.Concat(auxiliary));
         var complete = ListColumns(Bind(settings.Complete, "complete"));
-        if (IsAsked && complete.Except(read).Except(ofOutcome).FirstOrDefault() is { } unused)
+        if (IsOriginalJob && complete.Except(inputColumns).Except(outcomeColumns).FirstOrDefault() is { } unused)
             throw SettingFault.Forbid($"{Key}.complete", $"neither the formula nor auxiliary reads '{unused.Name}'");
-        read.RemoveAll(column => Changes.LeavesOut(Key, Expression.Read(column).Name));
-        // Such a column would only repeat the outcome. But the baseline of a change is a predictor of its own.
-        if (model.Survival is not null || ofOutcome.Count == 1)
-            read.RemoveAll(ofOutcome.Contains);
+        inputColumns.RemoveAll(column => Changes.LeavesOut(Key, Expression.Read(column).Name));
+        // A column of the outcome would only repeat it. The exception is a change score, whose baseline is a predictor.
+        if (model.Survival is not null || outcomeColumns.Count == 1)
+            inputColumns.RemoveAll(outcomeColumns.Contains);
+        // Required columns must be observed. Optional columns belong only to the outcome, and may be missing if the
+        // outcome is imputed.
         List<DeclaredColumn> required = [.. complete, .. ListColumns(fixedValues)];
-        List<DeclaredColumn> optional = [.. ofOutcome.Except(ListColumns(terms)).Except(required)];
+        List<DeclaredColumn> optional = [.. outcomeColumns.Except(ListColumns(terms)).Except(required)];
         ImputesOutcome = auxiliary.Count > 0 && optional.Count > 0 && model.Survival is null
             && !Changes.LeavesOut(Key, model.Outcome.Name);
-        Imputed = [.. read.Except(required).Except(ImputesOutcome ? [] : ofOutcome)];
+        Imputed = [.. inputColumns.Except(required).Except(ImputesOutcome ? [] : outcomeColumns)];
         Targets = [.. Imputed.Select(Expression.Read), .. ImputesOutcome ? [model.Outcome] : (Expression[])[]];
         Optional = ImputesOutcome ? [.. Imputed.Union(optional)] : Imputed;
-        var given = fixedValues.Concat(read.Except(Imputed).Select(Expression.Read)).Prepend(model.Outcome);
-        _given = [.. given.DistinctBy(value => value.Name).Skip(ImputesOutcome ? 1 : 0)];
-        _given.RemoveAll(value => Changes.LeavesOut(Key, value.Name));
-        _scales = ChooseScales(read, terms, auxiliary);
+        var fixedPredictors = fixedValues.Concat(inputColumns.Except(Imputed).Select(Expression.Read))
+            .Prepend(model.Outcome);
+        _fixedPredictors = [.. fixedPredictors.DistinctBy(value => value.Name).Skip(ImputesOutcome ? 1 : 0)];
+        _fixedPredictors.RemoveAll(value => Changes.LeavesOut(Key, value.Name));
+        _scales = ChooseScales(inputColumns, terms, auxiliary);
     }
 
     public FormulaModel Model { get; }
@@ -82,15 +85,15 @@ internal sealed class ImputationPlan
     public bool HasOwnIntercepts =>
         Model.Formula.HasHospitalStrata || Model.Spec.Intercept == InterceptKind.EachHospital;
 
-    private IEnumerable<Expression> Values => Targets.Concat(_given);
+    private IEnumerable<Expression> Values => Targets.Concat(_fixedPredictors);
 
     // The outcome of a logistic regression has two classes, whatever its column declares.
     private bool HasOutcomeClasses => Model.Spec.Event is not null || !Model.Outcome.Levels.IsEmpty;
 
     private ModelChanges Changes => Model.Formula.Changes;
 
-    // Small groups have not changed the job.
-    private bool IsAsked => Changes.Recounts == 0;
+    // Whether the job is still as requested: no small group has been removed.
+    private bool IsOriginalJob => Changes.Recounts == 0;
 
     /// <exception cref="FaultException">A list has an unknown column, or the model has entry times.</exception>
     public static ImputationPlan Bind(FormulaModel model, MiceSettings settings)
@@ -98,7 +101,7 @@ internal sealed class ImputationPlan
         if (model.Survival?.Start is not null)
             throw SettingFault.Forbid(Key, "the imputation knows no entry times");
         var plan = new ImputationPlan(model, settings);
-        if (plan.Targets.IsEmpty && plan.IsAsked && settings.Complete.IsEmpty)
+        if (plan.Targets.IsEmpty && plan.IsOriginalJob && settings.Complete.IsEmpty)
             throw SettingFault.Forbid(Key, "the formula has no column to impute");
         if (model.Formula.Variables.FirstOrDefault(variable => plan.FillsMissing(variable.Value)) is { } filling)
             throw SettingFault.Forbid(
@@ -106,7 +109,7 @@ internal sealed class ImputationPlan
         return plan;
     }
 
-    /// <summary>Whether this place of the <see cref="Targets"/> is the outcome.</summary>
+    /// <summary>Whether this index of the <see cref="Targets"/> is the outcome.</summary>
     public bool IsOutcome(int target) => target == Imputed.Length;
 
     /// <summary>Whether <see cref="MatchingDonors"/> give the values of a target. An outcome such as a count must be a
@@ -146,8 +149,8 @@ internal sealed class ImputationPlan
             Targets.Length, records => [.. Targets.Select(target => target.Evaluate(records).Count(double.IsNaN))]);
     }
 
-    /// <param name="levelsOf">The levels of a category that patients have.</param>
-    public List<Predictor> ListPredictors(Func<Variable, ImmutableArray<int>> levelsOf)
+    /// <param name="getLevels">The levels of a category that patients have.</param>
+    public List<Predictor> ListPredictors(Func<Variable, ImmutableArray<int>> getLevels)
     {
         var predictors = Values.Select(Describe).ToList();
         if (Model.Survival is { } outcome)
@@ -157,7 +160,7 @@ internal sealed class ImputationPlan
 
         Predictor Describe(Expression value) => value switch
         {
-            { Kind: ValueKind.Category } => new(value.Evaluate, levelsOf(new Variable(value))),
+            { Kind: ValueKind.Category } => new(value.Evaluate, getLevels(new Variable(value))),
             _ when IsYesOrNo(value) => new(value.Evaluate, [0, 1]),
             _ when ReferenceEquals(value, Model.Outcome) && HasOutcomeClasses => new(value.Evaluate, [0, 1]),
             _ => new(Rescale(value).Evaluate, []),
@@ -183,7 +186,8 @@ internal sealed class ImputationPlan
     private static bool IsYesOrNo(Expression value) =>
         value is { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
-    // The first curve of a column counts. Auxiliary chooses no scale for a column of the formula.
+    // Chooses each column's imputation scale: the first nonlinear transform, such as log, that a term applies to it.
+    // Auxiliary expressions count only for columns that no term reads.
     private Dictionary<string, InvertibleTransform> ChooseScales(
         List<DeclaredColumn> columns, List<Expression> terms, List<Expression> auxiliary)
     {
@@ -203,6 +207,7 @@ internal sealed class ImputationPlan
 
     private Expression Rescale(Expression value) => _scales.GetValueOrDefault(value.Name)?.Value ?? value;
 
+    // Whether an expression has a value although its imputed column is missing, as is.na() does.
     private bool FillsMissing(Expression value)
     {
         var missing = new Table([.. value.Columns.Select(name => new Column(name, [double.NaN]))], Rows: 1);

@@ -6,8 +6,9 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>Two histograms find the centre and the scale of each number, and of an outcome that is no event. The second
-/// looks closer. So a generous range costs little. The first sum also counts the patients and their events.</summary>
+/// <summary>Estimates the centre and scale of each numeric column, and of a numeric outcome, from two differentially
+/// private histograms. The second zooms in on the first estimate, so a wide declared range costs little accuracy. The
+/// first sum also counts the patients and events.</summary>
 internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
 {
     public const int Parts = CountParts + 2 * HistogramParts;
@@ -16,13 +17,13 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
     private const int Bins = 32, MinBins = 4;
 
     // A bin counts if it is this many times as large as its noise.
-    private const double Clear = 3;
+    private const double MinSignalToNoise = 3;
 
     // Neighbouring bins are joined until the clear ones hold this share of the patients.
-    private const double Max = 0.6;
+    private const double MinCoverage = 0.6;
 
     // The second histogram reaches this many scales from the centre.
-    private const double Reach = 4;
+    private const double WindowHalfWidth = 4;
 
     // The columns, the offset, and the outcome.
     private readonly ValueRange?[] _ranges = [.. model.Columns, model.Offset, model.Family.Outcomes];
@@ -37,7 +38,8 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
 
     private int[] Numbers => field ??= [.. Enumerable.Range(0, _ranges.Length).Where(k => _ranges[k] is not null)];
 
-    private double CountWeight => Numbers.Length == 0 ? 1 : Math.Sqrt((double)CountParts / CountSpent(isFirst: true));
+    private double CountWeight =>
+        Numbers.Length == 0 ? 1 : Math.Sqrt((double)CountParts / CountBudgetParts(isFirst: true));
 
     public Step? NextStep(AnalysisState state)
     {
@@ -46,7 +48,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         var isFirst = state.Sums == 0;
         var windows = ChooseWindows(state);
         var length = Bins * Numbers.Length + (isFirst ? model.Family.Cells : 0);
-        return model.Ask("locate", length, CountSpent(isFirst), () => Bind(windows, isFirst));
+        return model.Ask("locate", length, CountBudgetParts(isFirst), () => CreateQuery(windows, isFirst));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -54,13 +56,14 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         var isFirst = state.Sums == 0;
         var counted = isFirst ? ReadCount(sum) : state.Find<ColumnLocationScales>()!.Count;
         var patients = counted.Cells.Sum();
-        var weight = WeighHistogram(isFirst);
+        var weight = GetHistogramWeight(isFirst);
         var windows = ChooseWindows(state);
         ColumnScale[] scales = [.. _ranges.Select(_ => ColumnScale.OfIndicator)];
         foreach (var (k, column) in Numbers.Index())
         {
             double[] counts = [.. sum.Totals.Slice(k * Bins, Bins).Select(total => total / weight)];
-            scales[column] = Measure(KeepClearBins(counts, sum.Noise / weight, patients), windows[k]);
+            scales[column] =
+                EstimateLocationAndScale(DenoiseHistogram(counts, sum.Noise / weight, patients), windows[k]);
         }
         var nullModelCounts = model.Family.Read(counted.Cells, counted.Noise, outcome: scales[^1]);
         return state.With(new ColumnLocationScales(counted, nullModelCounts, scales));
@@ -73,20 +76,21 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
             result, counts.Patients, counts.Events, count.Noise * Math.Sqrt(model.Family.Cells));
     }
 
-    private static int CountSpent(bool isFirst) => HistogramParts + (isFirst ? CountParts : 0);
+    private static int CountBudgetParts(bool isFirst) => HistogramParts + (isFirst ? CountParts : 0);
 
-    // Otherwise one bin that stands out by chance could decide alone. The counts that it gives add up to more than 0.
-    private static double[] KeepClearBins(double[] counts, double noise, double patients)
+    // Zeroes the bins that do not stand out from the noise. Merges neighbouring bins until the remaining bins cover
+    // enough patients, so that a chance peak cannot decide alone. The result has a positive total.
+    private static double[] DenoiseHistogram(double[] counts, double noise, double patients)
     {
-        var clear = Array.ConvertAll(counts, count => count > Clear * noise ? count : 0);
-        if (clear.Sum() > Math.Max(0, Max * patients))
-            return clear;
+        var significantCounts = Array.ConvertAll(counts, count => count > MinSignalToNoise * noise ? count : 0);
+        if (significantCounts.Sum() > Math.Max(0, MinCoverage * patients))
+            return significantCounts;
         if (counts.Length == MinBins)
             return Array.ConvertAll(counts, count => Math.Max(0, count) + noise);
-        return KeepClearBins([.. counts.Chunk(2).Select(pair => pair.Sum())], noise * Math.Sqrt(2), patients);
+        return DenoiseHistogram([.. counts.Chunk(2).Select(pair => pair.Sum())], noise * Math.Sqrt(2), patients);
     }
 
-    private static ColumnScale Measure(double[] counts, ValueRange window)
+    private static ColumnScale EstimateLocationAndScale(double[] counts, ValueRange window)
     {
         var total = counts.Sum();
         var mean = counts.Select((count, bin) => count * (bin + 0.5)).Sum() / total;
@@ -102,12 +106,12 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         return number == row.Terms.Length ? row.Offset : row.Outcome;
     }
 
-    private double WeighHistogram(bool isFirst) =>
-        Math.Sqrt((double)HistogramParts / CountSpent(isFirst) / Numbers.Length);
+    private double GetHistogramWeight(bool isFirst) =>
+        Math.Sqrt((double)HistogramParts / CountBudgetParts(isFirst) / Numbers.Length);
 
     private FirstCount ReadCount(DecryptedSum sum) => new(
         [.. sum.Totals[^model.Family.Cells..].Select(total => total / CountWeight)], sum.Noise / CountWeight,
-        NoiseOfPart: sum.Noise * Math.Sqrt(CountSpent(isFirst: true)));
+        NoiseOfPart: sum.Noise * Math.Sqrt(CountBudgetParts(isFirst: true)));
 
     private ValueRange[] ChooseWindows(AnalysisState state) => Array.ConvertAll(Numbers, column =>
     {
@@ -115,11 +119,12 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         if (state.Find<ColumnLocationScales>()?.Scales[column] is not var (centre, scale))
             return range;
         return new ValueRange(
-            Math.Max(range.Low, centre - Reach * scale), Math.Min(range.High, centre + Reach * scale));
+            Math.Max(range.Low, centre - WindowHalfWidth * scale),
+            Math.Min(range.High, centre + WindowHalfWidth * scale));
     });
 
-    private Histograms Bind(ValueRange[] windows, bool isFirst) =>
-        new(model.Family, [.. Numbers], [.. windows], WeighHistogram(isFirst), isFirst ? CountWeight : null);
+    private Histograms CreateQuery(ValueRange[] windows, bool isFirst) =>
+        new(model.Family, [.. Numbers], [.. windows], GetHistogramWeight(isFirst), isFirst ? CountWeight : null);
 
     /// <param name="CountWeight">Null if the sum does not count the patients.</param>
     private sealed record Histograms(
@@ -132,11 +137,11 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
             {
                 for (var k = 0; k < Windows.Length; k++)
                 {
-                    var place = Bins * (ReadNumber(row, Numbers[k]) - Windows[k].Low) / Windows[k].Width;
-                    vector[k * Bins + Math.Clamp((int)place, 0, Bins - 1)] += row.Weight * Weight;
+                    var position = Bins * (ReadNumber(row, Numbers[k]) - Windows[k].Low) / Windows[k].Width;
+                    vector[k * Bins + Math.Clamp((int)position, 0, Bins - 1)] += row.Weight * Weight;
                 }
-                if (CountWeight is { } ofCount)
-                    vector[Bins * Windows.Length + Family.FindCell(row)] += row.Weight * ofCount;
+                if (CountWeight is { } countWeight)
+                    vector[Bins * Windows.Length + Family.FindCell(row)] += row.Weight * countWeight;
             }
         }
     }

@@ -13,21 +13,20 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.NoisySums;
 
-/// <summary>What an analysis needs.</summary>
+/// <summary>Computes the sample size that an analysis needs for a given noise level.</summary>
 /// <param name="noise">The standard deviation of a count that takes the job's whole budget.</param>
 public delegate RequiredSampleSize SampleSizeRule(double noise);
 
-/// <summary>
-/// The first part of every analysis with differential privacy, in the place of <see cref="CohortCountStage"/>. It asks
-/// nothing, and no row can end the job. All later sums come from <see cref="Ask"/>. See NoisySums.md.
-/// </summary>
+/// <summary>The first stage of every analysis with differential privacy, instead of <see cref="CohortCountStage"/>. It
+/// requests no sum, and no row can make the job fail. <see cref="Ask"/> creates all later sums. See
+/// NoisySums.md.</summary>
 public sealed class NoisyCohort : IAnalysis
 {
     // A count is shown if it is this many times as large as its noise.
-    private const double Clear = 4;
+    private const double MinSignalToNoise = 4;
 
     private readonly NoiseBudget _budget;
-    private readonly SampleSizeRule _need;
+    private readonly SampleSizeRule _sampleSizeRule;
 
     /// <param name="selection">With all its rules. A row with a wrong value is left out.</param>
     /// <param name="budget">Of the job's own guarantee.</param>
@@ -41,7 +40,7 @@ public sealed class NoisyCohort : IAnalysis
         Job = job;
         Selection = selection;
         _budget = budget;
-        _need = need;
+        _sampleSizeRule = need;
         selection.LeaveOutWrongValues();
         Limits = new AnalysisLimits(MaxRounds: 0)
         {
@@ -89,15 +88,15 @@ public sealed class NoisyCohort : IAnalysis
 
     /// <summary>A noisy count for readers; NaN unless it stands out from its noise.</summary>
     public double Show(double count, double noise) =>
-        count >= Math.Max(Job.MinimumCount, Clear * noise) ? Math.Round(count) : double.NaN;
+        count >= Math.Max(Job.MinimumCount, MinSignalToNoise * noise) ? Math.Round(count) : double.NaN;
 
     /// <summary>The result with its noisy numbers of patients.</summary>
     /// <param name="events">Null unless the outcome is an event.</param>
     public JobResult AddPatients(JobResult result, double used, double? events, double noise)
     {
-        PublishedCount? shown = events is { } count ? PublishedCount.Unrounded(Show(count, noise)) : null;
+        PublishedCount? publishedEvents = events is { } count ? PublishedCount.Unrounded(Show(count, noise)) : null;
         var patients = new PatientCounts(
-            Total: PublishedCount.Hidden, Show(used, noise), HeldOut: PublishedCount.Unrounded(0), shown, []);
+            Total: PublishedCount.Hidden, Show(used, noise), HeldOut: PublishedCount.Unrounded(0), publishedEvents, []);
         return result with { Patients = patients with { Noise = Math.Ceiling(noise) } };
     }
 
@@ -105,14 +104,14 @@ public sealed class NoisyCohort : IAnalysis
     {
         var noise = PlanNoise(_budget.Parts, rounds: 1).ComputeDeviation(hospitals);
         if (data.Count == 0)
-            return _need(noise) with { GivenPatients = Job.Patients > 0 ? Job.Patients : null };
-        var all = data.Select(own => Selection.Apply((JobPatients)own)).ToList();
-        var patients = all.Sum(records => (long)records.Count);
-        var need = _need(noise) with { GivenPatients = patients };
-        if (Selection.Event is not { } happened)
+            return _sampleSizeRule(noise) with { GivenPatients = Job.Patients > 0 ? Job.Patients : null };
+        var recordsByHospital = data.Select(hospitalData => Selection.Apply((JobPatients)hospitalData)).ToList();
+        var patients = recordsByHospital.Sum(records => (long)records.Count);
+        var need = _sampleSizeRule(noise) with { GivenPatients = patients };
+        if (Selection.Event is not { } eventIndicator)
             return need;
-        var events = all.Sum(
-            records => (long)records.FirstRows.Select(happened.Bind(records.Table)).Count(value => value == 1));
+        var events = recordsByHospital.Sum(
+            records => (long)records.FirstRows.Select(eventIndicator.Bind(records.Table)).Count(value => value == 1));
         var hasTime = Selection.Time is not null;
         return need with { GivenEvents = hasTime ? events : Math.Min(events, patients - events) };
     }
@@ -151,10 +150,12 @@ public sealed class NoisyCohort : IAnalysis
         var guarantee = $"The analysis was differentially private, with epsilon = "
             + $"{NumberText.Of(privacy.Epsilon!.Value)} and delta = {NumberText.Of(privacy.Delta)} for adding or "
             + "removing one patient of one hospital. Each patient's contribution to each sum was bounded. ";
+        if (!privacy.IsDistributed)
+            return guarantee + "Each hospital added discrete Gaussian noise to its own sums.";
         var colluders = privacy.AssumedColluders;
-        return guarantee + (privacy.IsDistributed
-            ? "Each hospital added a share of discrete Gaussian noise within a secure sum. The guarantee holds if at "
-                + $"most {colluders} of the hospitals reveal{(colluders == 1 ? "s its" : " their")} share."
-            : "Each hospital added discrete Gaussian noise to its own sums.");
+        var reveal = colluders == 1 ? "reveals its" : "reveal their";
+        return guarantee
+            + "Each hospital added a share of discrete Gaussian noise within a secure sum. The guarantee holds if at "
+            + $"most {colluders} of the hospitals {reveal} share.";
     }
 }

@@ -28,19 +28,21 @@ public sealed record FittedRegression(
     {
         var dictionary = job.Columns;
         var variables = job.Settings.Variables;
-        if (PlanTarget(model, fitted, Define) is not { } target)
+        if (PlanTarget(model, fitted, DefineVariable) is not { } target)
             return null;
-        var asked = new ModelDesign(target) { Formula = ExpressionText.Normalise(model.Formula.Binder.Source.Text) };
-        var design = asked.Restrict(model.Formula, fitted.ListLevels).WithoutScaling();
+        var requestedDesign =
+            new ModelDesign(target) { Formula = ExpressionText.Normalise(model.Formula.Binder.Source.Text) };
+        var design = requestedDesign.Restrict(model.Formula, fitted.ListLevels).WithoutScaling();
 
         var coefficients = new List<double>();
         var hasBias = model.Survival is null;
         foreach (var block in values.Select(value => value ?? 0).Chunk(fitted.Columns.Length))
         {
-            double[] own = hasBias && !fitted.HasIntercept ? [0, .. block] : block;
-            // The further features are offsets, or the zeros of a model without terms.
-            var further = design.Features.Length + (hasBias ? 1 : 0) - own.Length;
-            coefficients.AddRange(own.Concat(Enumerable.Repeat(1.0, further)));
+            double[] withIntercept = hasBias && !fitted.HasIntercept ? [0, .. block] : block;
+            // The remaining features get the coefficient 1. They are offsets, or the zero column of a model without
+            // terms.
+            var fixedFeatures = design.Features.Length + (hasBias ? 1 : 0) - withIntercept.Length;
+            coefficients.AddRange(withIntercept.Concat(Enumerable.Repeat(1.0, fixedFeatures)));
         }
 
         var declared = job.DeclareColumns();
@@ -49,7 +51,7 @@ public sealed record FittedRegression(
         var encoders = EncodedColumns.List(design.Columns.Select(column => dictionary.Find(column.Name)!));
         return new FittedRegression(DesignJson.Write(design), [.. coefficients], outcome.ToJson(), encoders);
 
-        string Define(string role, string expression)
+        string DefineVariable(string role, string expression)
         {
             if (ExpressionText.Parse(expression) is { IsName: true } name)
                 return name.Token.Text;
@@ -59,26 +61,28 @@ public sealed record FittedRegression(
     }
 
     // A part of the target that is no column becomes a variable.
-    private static TargetPlan? PlanTarget(FormulaModel model, Design fitted, Func<string, string, string> define)
+    private static TargetPlan? PlanTarget(
+        FormulaModel model, Design fitted, Func<string, string, string> defineVariable)
     {
         if (model.Survival is var (start, time, status))
             return new TargetPlan
             {
                 Kind = OutcomeKind.Survival,
-                Start = start is null ? null : define("entry", start.Name),
-                Time = define("time", time.Name),
-                Event = define("event", status.Name),
+                Start = start is null ? null : defineVariable("entry", start.Name),
+                Time = defineVariable("time", time.Name),
+                Event = defineVariable("event", status.Name),
             };
         var outcome = model.Outcome;
         if (model.Spec is CategoricalSpec)
             return new TargetPlan
             {
                 Kind = OutcomeKind.Class,
-                Column = define("outcome", outcome.Name),
+                Column = defineVariable("outcome", outcome.Name),
                 Classes = ScoreText.NameClasses(model, fitted),
             };
         var text = outcome.Column is { Values: [_, var yes] } ? $"{outcome.Name} == {Syntax.QuoteText(yes)}" : null;
-        var target = new TargetPlan { Kind = OutcomeKind.Real, Column = define("outcome", text ?? outcome.Name) };
+        var target =
+            new TargetPlan { Kind = OutcomeKind.Real, Column = defineVariable("outcome", text ?? outcome.Name) };
         return model.Spec.InverseLink switch
         {
             "" => target,

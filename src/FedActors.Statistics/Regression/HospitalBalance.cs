@@ -1,6 +1,7 @@
 //  How the arms differ by hospital
-//      Give each patient her hospital's share of treated patients. The hospital's standardised difference is that of
-//      this number. It follows from Pearson's chi-square of arm by hospital, so no sum has a place for one hospital.
+//      The standardised mean difference (SMD) of the hospital is the SMD of a covariate that holds, for each patient,
+//      the proportion treated at that patient's hospital. It follows from Pearson's chi-square of arm by hospital,
+//      so the summed vector needs no entry for a single hospital.
 
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
@@ -9,19 +10,23 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Regression;
 
+/// <summary>Measures how well the treatment arms are balanced across hospitals, before and after propensity
+/// weighting.</summary>
 /// <param name="totals">The total of <see cref="Sum"/>.</param>
 internal sealed class HospitalBalance(double[] totals)
 {
     /// <summary>The length of <see cref="Sum"/>.</summary>
     public const int Length = WeightedAt + SumsOfArms;
 
-    private const int HospitalsAt = 0, OneArmAt = 1, WeightlessAt = 2, PlainAt = 3, WeightedAt = PlainAt + SumsOfArms;
+    private const int HospitalsAt = 0, OneArmAt = 1, WeightlessAt = 2, UnweightedAt = 3,
+    WeightedAt = UnweightedAt + SumsOfArms;
 
-    // The weight of all rows, its squares, the weight of the treated rows, and its square divided by the first.
-    private const int SumsOfArms = 4;
+    // Offsets within the unweighted and the weighted block. The total weight comes first. The last entry is
+    // (treated weight)² / (total weight).
+    private const int SquaresAt = 1, TreatedAt = 2, TreatedSquareAt = 3, SumsOfArms = 4;
 
     // Chance explains a chi-square that lies fewer deviations above its mean.
-    private const double Deviations = 4;
+    private const double ChanceDeviations = 4;
 
     /// <param name="rows">Their labels are the arms.</param>
     public static bool HasOneArm(PatientTable rows) =>
@@ -49,11 +54,11 @@ internal sealed class HospitalBalance(double[] totals)
 
     /// <summary>The hospital's row in the table of balance. It has no means.</summary>
     public BalanceRow Publish() =>
-        BalanceRow.Hide("hospital") with { SmdBefore = Standardise(PlainAt), SmdAfter = Standardise(WeightedAt) };
+        BalanceRow.Hide("hospital") with { SmdBefore = ComputeSmd(UnweightedAt), SmdAfter = ComputeSmd(WeightedAt) };
 
-    /// <param name="balanced">The largest standardised difference that needs no warning.</param>
+    /// <param name="maxBalancedSmd">The largest standardised difference that needs no warning.</param>
     /// <param name="hasStrata">Whether the propensity model has <c>strata(hospital)</c>.</param>
-    public JobResult AddTo(JobResult result, double balanced, bool hasStrata)
+    public JobResult AddTo(JobResult result, double maxBalancedSmd, bool hasStrata)
     {
         result = result.Explain("The difference of the hospital is that of each hospital's share of treated patients.");
         if (hasStrata)
@@ -61,40 +66,41 @@ internal sealed class HospitalBalance(double[] totals)
         if (hasStrata && totals[OneArmAt] > 0)
             return result.Warn(RegressionFaults.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");
-        if (hasStrata || !(Standardise(WeightedAt) > balanced) || IsChance())
+        if (hasStrata || !(ComputeSmd(WeightedAt) > maxBalancedSmd) || IsExplainedByChance())
             return result;
         return result.Warn(RegressionFaults.HospitalConfounds,
             "After weighting, the arms still differ by hospital, so the "
             + "hospital may be a confounder. Add strata(hospital) to job.propensity.formula.");
     }
 
-    private static double[] SumArms(PatientTable rows, Func<int, double> weightOf)
+    private static double[] SumArms(PatientTable rows, Func<int, double> getWeight)
     {
-        var weights = Enumerable.Range(0, rows.Rows).Select(weightOf).ToList();
-        var all = weights.Sum();
+        var weights = Enumerable.Range(0, rows.Rows).Select(getWeight).ToList();
+        var total = weights.Sum();
         var treated = weights.Where((_, row) => rows.Labels[row] == 1).Sum();
-        return [all, weights.Sum(weight => weight * weight), treated, all > 0 ? treated * treated / all : 0];
+        return [total, weights.Sum(weight => weight * weight), treated, total > 0 ? treated * treated / total : 0];
     }
 
     // The share of the arm's variance that lies between the hospitals: chi-square divided by the rows.
-    private double FindShareBetween(int at)
+    private double ComputeBetweenHospitalFraction(int block)
     {
-        var share = totals[at + 2] / totals[at];
-        return Math.Clamp((totals[at + 3] / totals[at] - share * share) / (share * (1 - share)), 0, 1);
+        var pTreated = totals[block + TreatedAt] / totals[block];
+        var betweenVariance = totals[block + TreatedSquareAt] / totals[block] - pTreated * pTreated;
+        return Math.Clamp(betweenVariance / (pTreated * (1 - pTreated)), 0, 1);
     }
 
-    private double Standardise(int at)
+    private double ComputeSmd(int block)
     {
-        var share = totals[at + 2] / totals[at];
-        var between = FindShareBetween(at);
-        return Math.Sqrt(between / (1 - between) / (share * (1 - share)));
+        var pTreated = totals[block + TreatedAt] / totals[block];
+        var between = ComputeBetweenHospitalFraction(block);
+        return Math.Sqrt(between / (1 - between) / (pTreated * (1 - pTreated)));
     }
 
-    private bool IsChance()
+    private bool IsExplainedByChance()
     {
         var degreesOfFreedom = totals[HospitalsAt] - 1;
-        var effectiveSize = totals[WeightedAt] * totals[WeightedAt] / totals[WeightedAt + 1];
-        return effectiveSize * FindShareBetween(WeightedAt) <= degreesOfFreedom
-            + Deviations * Math.Sqrt(2 * degreesOfFreedom);
+        var effectiveSize = totals[WeightedAt] * totals[WeightedAt] / totals[WeightedAt + SquaresAt];
+        return effectiveSize * ComputeBetweenHospitalFraction(WeightedAt) <= degreesOfFreedom
+            + ChanceDeviations * Math.Sqrt(2 * degreesOfFreedom);
     }
 }

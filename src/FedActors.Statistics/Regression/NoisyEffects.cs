@@ -18,8 +18,8 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>The regression <c>died ~ arm</c> with <c>effects = arm</c> and noise. Each arm is compared with the first.
-/// </summary>
+/// <summary>The regression <c>died ~ arm</c> with <c>effects = arm</c> and differential privacy. Each arm is compared
+/// with the first.</summary>
 internal sealed class NoisyEffects
 {
     // An arm needs this many times the noise of one count. So does each cell of an odds ratio.
@@ -45,7 +45,7 @@ internal sealed class NoisyEffects
         _plan = plan;
         _arm = formula.Binder.MakeCategory(only.Value, only.At);
         var selection = NoisyRegression.SelectRows(plan.Model, family);
-        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job), MeasureNeed)
+        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job), GetRequiredSampleSize)
         {
             Columns = new(job) { Outcome = Model.Outcome, Values = [_arm] },
         };
@@ -69,19 +69,22 @@ internal sealed class NoisyEffects
     /// infinite on the scale of the ratio.</summary>
     public static JobResult.Term Divide(string name, NoisyEstimate risk, NoisyEstimate reference)
     {
-        const double Square = Interval.Reach * Interval.Reach;
-        var top = Math.Max(0, risk.Value);
-        var bottom = Math.Max(0, reference.Value);
-        var ofTop = top * top - Square * risk.Variance;
-        var ofBottom = bottom * bottom - Square * reference.Variance;
-        var outer = top * bottom + Math.Sqrt(top * top * bottom * bottom - ofTop * ofBottom);
-        double? low = ofTop > 0 ? Math.Log(ofTop / outer) : null;
-        double? high = ofBottom > 0 ? Math.Log(outer / ofBottom) : null;
+        const double ZSquared = Interval.Reach * Interval.Reach;
+        var numerator = Math.Max(0, risk.Value);
+        var denominator = Math.Max(0, reference.Value);
+        var numeratorTerm = numerator * numerator - ZSquared * risk.Variance;
+        var denominatorTerm = denominator * denominator - ZSquared * reference.Variance;
+        // Fieller's limits solve denominatorTerm r² - 2 numerator denominator r + numeratorTerm = 0.
+        var rootSum = numerator * denominator
+            + Math.Sqrt(numerator * numerator * denominator * denominator - numeratorTerm * denominatorTerm);
+        double? low = numeratorTerm > 0 ? Math.Log(numeratorTerm / rootSum) : null;
+        double? high = denominatorTerm > 0 ? Math.Log(rootSum / denominatorTerm) : null;
         var p = Subtract(risk, reference).Publish(name).P;
-        if (top == 0 || bottom == 0)
+        if (numerator == 0 || denominator == 0)
             return new JobResult.Term(name, null, null, low, high, p);
-        var error = Math.Sqrt(risk.Variance / (top * top) + reference.Variance / (bottom * bottom));
-        return new JobResult.Term(name, Math.Log(top / bottom), error, low, high, p);
+        var error =
+            Math.Sqrt(risk.Variance / (numerator * numerator) + reference.Variance / (denominator * denominator));
+        return new JobResult.Term(name, Math.Log(numerator / denominator), error, low, high, p);
     }
 
     private static NoisyEstimate Subtract(NoisyEstimate one, NoisyEstimate other) =>
@@ -94,16 +97,16 @@ internal sealed class NoisyEffects
     }
 
     // Null if a cell is too small for the delta method.
-    private static NoisyEstimate? MeasureLogOdds(double[] cells, double noise, int minimum)
+    private static NoisyEstimate? EstimateLogOdds(double[] cells, double noise, int minimum)
     {
         if (cells.Min() < Math.Max(minimum, CellPerNoise * noise))
             return null;
-        var ofNoise = cells.Sum(count => noise * noise / (count * count));
-        return new NoisyEstimate(Math.Log(cells[1] / cells[0]), cells.Sum(count => 1 / count), ofNoise);
+        var noiseVariance = cells.Sum(count => noise * noise / (count * count));
+        return new NoisyEstimate(Math.Log(cells[1] / cells[0]), cells.Sum(count => 1 / count), noiseVariance);
     }
 
     // The variance of a count is that count plus the noise's.
-    private RequiredSampleSize MeasureNeed(double noise) => new(
+    private RequiredSampleSize GetRequiredSampleSize(double noise) => new(
         "for a noise that is smaller than the sampling error",
         Arms * Math.Max(PatientsPerNoise * noise, 2 * noise * noise), Arms * noise * noise);
 
@@ -118,19 +121,20 @@ internal sealed class NoisyEffects
             + "intervals. All intervals and two-sided p-values include the noise.");
         result = result with { Methods = [.. result.Methods, .. Model.DescribeTerms(FormulaModel.ListAllLevels)] };
 
-        var min = Math.Max(result.MinimumCount, PatientsPerNoise * noise);
+        var minPatients = Math.Max(result.MinimumCount, PatientsPerNoise * noise);
         var risks = Array.ConvertAll(
-            arms, arm => arm.Sum() < min ? null : (NoisyEstimate?)NoisyEstimate.MeasureShare(arm, 1, noise));
+            arms, arm => arm.Sum() < minPatients ? null : (NoisyEstimate?)NoisyEstimate.MeasureShare(arm, 1, noise));
         result = AddOddsRatios(AddEffects(result, risks), arms, noise);
         foreach (var level in _arm.Levels.Where((_, arm) => risks[arm] is null))
             result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the risk of {_arm.Name} = {level}, which "
-                + $"needs about {min:#,0} patients. Include more patients, or raise privacy.epsilon.", _arm.Name);
+                + $"needs about {minPatients:#,0} patients. Include more patients, or raise privacy.epsilon.",
+                _arm.Name);
         return result;
     }
 
     private JobResult AddEffects(JobResult result, NoisyEstimate?[] risks)
     {
-        var shown = new List<NamedEstimate>();
+        var publishedEstimates = new List<NamedEstimate>();
         var effects = new List<JobResult.Term>();
         foreach (var (level, risk) in _arm.Levels.Zip(risks))
             Add($"mean:{level}", risk, PublishRisk);
@@ -145,23 +149,23 @@ internal sealed class NoisyEffects
                     + $"{level} lacks an end, because the noise could explain all events of an arm. Report the "
                     + "difference.", _arm.Name);
         }
-        return NoisyEstimate.AddShares(result with { Effects = [.. effects] }, shown);
+        return NoisyEstimate.AddShares(result with { Effects = [.. effects] }, publishedEstimates);
 
         void Add(string name, NoisyEstimate? estimate, Func<NamedEstimate, JobResult.Term> publish)
         {
             if (estimate is { } known)
-                shown.Add(new NamedEstimate(name, known));
-            effects.Add(estimate is null ? JobResult.Term.Hide(name) : publish(shown[^1]));
+                publishedEstimates.Add(new NamedEstimate(name, known));
+            effects.Add(estimate is null ? JobResult.Term.Hide(name) : publish(publishedEstimates[^1]));
         }
     }
 
     private JobResult AddOddsRatios(JobResult result, double[][] arms, double noise)
     {
-        var odds = Array.ConvertAll(arms, arm => MeasureLogOdds(arm, noise, result.MinimumCount));
+        var odds = Array.ConvertAll(arms, arm => EstimateLogOdds(arm, noise, result.MinimumCount));
         var terms = Model.WidestDesign.Columns.Select((column, arm) => (odds[0], odds[arm]) switch
         {
             ({ } first, _) when arm == 0 => first.Publish(column.Name),
-            ({ } first, { } own) => Subtract(own, first).Publish(column.Name),
+            ({ } first, { } armOdds) => Subtract(armOdds, first).Publish(column.Name),
             _ => JobResult.Term.Hide(column.Name),
         });
         result = result with { Terms = [.. terms] };

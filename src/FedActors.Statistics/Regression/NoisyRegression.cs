@@ -17,9 +17,8 @@ using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>The analysis <c>regression</c> with differential privacy. No sum counts the levels, so every declared one
-/// has a column.
-/// See NoisyFits.md.</summary>
+/// <summary>The analysis <c>regression</c> with differential privacy. Levels are not counted first, so every declared
+/// level gets a column. See NoisyFits.md.</summary>
 internal sealed class NoisyRegression
 {
     private const string Key = "formula";
@@ -161,15 +160,15 @@ internal sealed class NoisyRegression
 
         // The range of an input only guides the first histogram, so a grid is good enough.
         var values = Enumerable.Range(0, 101).Select(k => spline.Evaluate(range.Low + range.Width * k / 100));
-        var own = values.Select(basis => basis[factor.Index]).ToList();
-        return new ValueRange(own.Min(), Math.Max(own.Max(), own.Min() + 1e-3));
+        var columnValues = values.Select(basis => basis[factor.Index]).ToList();
+        return new ValueRange(columnValues.Min(), Math.Max(columnValues.Max(), columnValues.Min() + 1e-3));
     }
 
     private static bool IsIndicator(DesignFactor factor) => factor.Variable is { HasLevels: true }
         or { Value.Kind: ValueKind.Boolean }
         or { Spline: null, Value.Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
-    // No count may say which levels occur. But a level that the filter excludes would only leave a column of zeros.
+    // Lists the declared levels, because the observed ones are private. Omits levels that the filter excludes.
     private ImmutableArray<int> ListLevels(Variable variable)
     {
         var levels = _filter.ListPossibleLevels(variable.Value);
@@ -181,27 +180,29 @@ internal sealed class NoisyRegression
     private JobResult Publish(AnalysisState state, JobResult result)
     {
         var coefficients = new NoisyCoefficients(_noisy, state);
-        var named = _design.Columns.Select((column, k) => new NamedEstimate(column.Name, coefficients.Read(k)))
+        var estimates = _design.Columns.Select((column, k) => new NamedEstimate(column.Name, coefficients.Read(k)))
             .ToList();
-        var hidden = named.Where((_, k) => !coefficients.IsShown(k)).ToList();
+        var hiddenEstimates = estimates.Where((_, k) => !coefficients.IsShown(k)).ToList();
         result = Model.AddNames(result, _design) with
         {
             Converged = coefficients.Refusal is null ? true : null,
-            Terms = [.. named.Select(one => hidden.Contains(one) ? JobResult.Term.Hide(one.Name) : one.Publish())],
+            Terms = [.. estimates.Select(
+                one => hiddenEstimates.Contains(one) ? JobResult.Term.Hide(one.Name) : one.Publish())],
             Methods = [.. result.Methods, .. DescribeMethod()],
         };
-        result = NoisyEstimate.AddShares(result, named.Except(hidden));
+        result = NoisyEstimate.AddShares(result, estimates.Except(hiddenEstimates));
         foreach (var term in Formula.Terms)
             result = Test(term, coefficients) is { } test ? result.Add(test) : result;
         result = new LongTails(Model, _slopes, _noisy.Family).Warn(state, result);
-        if (hidden.Count > 0)
+        if (hiddenEstimates.Count > 0)
             return result.Warn(
-                NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden), hidden.Select(one => one.Name));
-        var values = named.ConvertAll(one => (double?)one.Estimate.Value);
+                NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hiddenEstimates),
+                hiddenEstimates.Select(one => one.Name));
+        var values = estimates.ConvertAll(one => (double?)one.Estimate.Value);
         return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job);
     }
 
-    // The noise has paid for every figure that follows from the sums.
+    // Adds covariances and contrasts. They are post-processing of the private sums, and cost no privacy budget.
     private JobResult AddSums(AnalysisState state, JobResult result, Contrasts contrasts)
     {
         var noisy = new NoisyCoefficients(_noisy, state);
@@ -212,14 +213,15 @@ internal sealed class NoisyRegression
             result with { Covariance = coefficients.ListCovariances() }, coefficients);
     }
 
-    // Null if a coefficient of the term is hidden.
+    // The Wald test that all of a term's coefficients are zero; null if any of them is suppressed.
     private ResultTest? Test(FormulaTerm term, NoisyCoefficients coefficients)
     {
-        int[] own = [.. Enumerable.Range(0, _design.Columns.Length).Where(k => _design.Columns[k].Term == term)];
-        if (own.Length == 0 || !Array.TrueForAll(own, coefficients.IsShown))
+        int[] columns = [.. Enumerable.Range(0, _design.Columns.Length).Where(k => _design.Columns[k].Term == term)];
+        if (columns.Length == 0 || !Array.TrueForAll(columns, coefficients.IsShown))
             return null;
-        var values = Array.ConvertAll(own, k => coefficients.Read(k).Value);
-        return Significance.TestAllZero(term.Name, values, (i, j) => coefficients.ReadCovariance(own[i], own[j]));
+        var values = Array.ConvertAll(columns, k => coefficients.Read(k).Value);
+        return Significance.TestAllZero(
+            term.Name, values, (i, j) => coefficients.ReadCovariance(columns[i], columns[j]));
     }
 
     private string? AdviseOnLevels() =>
@@ -227,7 +229,7 @@ internal sealed class NoisyRegression
             ? "A rare value of a category can hide all others. Leave it out with where."
             : null;
 
-    private string ExplainHidden(NoisyCoefficients coefficients, List<NamedEstimate> hidden)
+    private string ExplainHidden(NoisyCoefficients coefficients, List<NamedEstimate> hiddenEstimates)
     {
         const string More = "Include more patients, use fewer terms, or raise privacy.epsilon.";
         if (coefficients.Refusal is { } refusal)
@@ -241,7 +243,7 @@ internal sealed class NoisyRegression
             return $"The noise hides all coefficients, because the fit could not adjust for "
                 + $"{TruncatedList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
                 + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
-        return $"The noise hides {TruncatedList.Quote([.. hidden.Select(one => one.Name)])}. Such a term is rare, has few "
+        return $"The noise hides {TruncatedList.Quote([.. hiddenEstimates.Select(one => one.Name)])}. Such a term is rare, has few "
             + $"events, or resembles another term. Join or remove rare values. {More}";
     }
 

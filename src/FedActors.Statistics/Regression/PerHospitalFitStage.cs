@@ -14,7 +14,7 @@ using FedActors.Tables.Questions;
 namespace FedActors.Statistics.Regression;
 
 /// <summary>The key <c>by-hospital</c>. Each hospital fits the model to its own patients, and writes the estimates into
-/// its own place in a sum. It omits a term in which it has a small group.</summary>
+/// its slot of a secure sum. It omits a term in which it has a small group.</summary>
 /// <remarks>The main model minus the published hospitals describes the other ones. So a first sum counts the groups of
 /// the hospitals that lack each estimate. If one of these groups is small, no hospital sends that term.</remarks>
 internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoefficient) : IAnalysis
@@ -27,66 +27,67 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         ShowsHospitals = true,
     };
 
-    public MaxVectorLengths MaxVectorLengths => new(1 + main.Model.WidestDesign.Columns.Sum(MeasureGroups))
+    public MaxVectorLengths MaxVectorLengths => new(1 + main.Model.WidestDesign.Columns.Sum(CountGroups))
     {
-        PerHospital = MultiWordEncoding.Measure(MeasureOwn(main.Model.WidestDesign)),
+        PerHospital = MultiWordEncoding.Measure(GetLocalVectorLength(main.Model.WidestDesign)),
     };
 
-    private SmallCounts Small => new(main.Job.MinimumCount);
+    private SmallCounts SmallCountRule => new(main.Job.MinimumCount);
 
     public Step? NextStep(AnalysisState state)
     {
         var design = main.CreateDesign(state);
-        var groups = design.Columns.Sum(MeasureGroups);
+        var groups = design.Columns.Sum(CountGroups);
         if (state.Sums >= Limits.MaxRounds || groups == 0)
             return null;
         var hospitals = state.Find<FixedHospitals>()!.ToIds();
         IQuestion question = state.Sums == 0
             ? TableQuestion.AskForCounts(groups, patients => CountWithoutEstimate(state, patients))
-            : new PerHospitalValues(hospitals, MeasureOwn(design), patients => ListAllowed(state, patients));
+            : new PerHospitalValues(
+                hospitals, GetLocalVectorLength(design), patients => ListPublishableEstimates(state, patients));
         return new SumStep("by-hospital", main.Job, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        if (state.Find<HospitalEstimates>() is not { } found)
+        if (state.Find<HospitalEstimates>() is not { } stored)
             return state.With(new HospitalEstimates([.. ListOmitted(state, sum.Totals).Distinct()], Numbers: []));
         var numbers = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
-        return state.With(found with { Numbers = numbers });
+        return state.With(stored with { Numbers = numbers });
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         var design = main.CreateDesign(state);
         var (omitted, numbers) = state.Find<HospitalEstimates>() ?? new([], []);
-        var centres = state.Find<FixedHospitals>()!.Names
-            .Zip(numbers.Chunk(MeasureOwn(design)), (name, own) => new Centre(name, own))
-            .Where(centre => centre.HasPatients).ToList();
-        var single = new List<HospitalEstimateRow>();
-        var pooled = new List<HeterogeneityRow>();
+        var hospitalFits = state.Find<FixedHospitals>()!.Names
+            .Zip(numbers.Chunk(GetLocalVectorLength(design)), (name, local) => new HospitalFit(name, local))
+            .Where(hospitalFit => hospitalFit.HasPatients).ToList();
+        var hospitalRows = new List<HospitalEstimateRow>();
+        var pooledRows = new List<HeterogeneityRow>();
         foreach (var (k, coefficient) in main.Model.ListCoefficients(design).Index())
         {
             if (!main.Model.Formula.Terms.Contains(coefficient.Term!) || omitted.Contains(coefficient.Term!.Name))
                 continue;
-            var estimates = centres.ConvertAll(centre => centre.Read(k));
-            var meta = new RandomEffects([.. estimates.Where(own => own.Exists)]);
-            single.AddRange(estimates.Select(own => meta.Describe(coefficient.Name, own)));
-            pooled.Add(meta.Summarise(coefficient.Name));
+            var estimates = hospitalFits.ConvertAll(hospitalFit => hospitalFit.Read(k));
+            var meta = new RandomEffects([.. estimates.Where(local => local.Exists)]);
+            hospitalRows.AddRange(estimates.Select(local => meta.Describe(coefficient.Name, local)));
+            pooledRows.Add(meta.Summarise(coefficient.Name));
         }
         if (!omitted.IsEmpty)
             result = result.Warn(AnalysisFaults.EstimateMissing, "The table by hospital omits "
                 + $"{TruncatedList.Quote(omitted)}. The hospitals without an own estimate together hold a group of fewer "
-                + $"than {Small.Minimum} patients, which the other estimates would reveal. The job's where can leave "
+                + $"than {SmallCountRule.Minimum} patients, which the other estimates would reveal. The job's where can leave "
                 + $"out a tiny hospital. {SmallCounts.Remedies}", omitted);
-        return WarnOfMissing(result, single)
-            .Add(HospitalEstimateRow.Table.Write(single))
-            .Add(HeterogeneityRow.Table.Write(pooled))
+        return WarnOfMissing(result, hospitalRows)
+            .Add(HospitalEstimateRow.Table.Write(hospitalRows))
+            .Add(HeterogeneityRow.Table.Write(pooledRows))
             .Explain("Each hospital also fitted the model alone. For each coefficient, these estimates were combined "
                 + "with random effects (DerSimonian and Laird), which gives tau², I² and Cochran's Q.");
     }
 
     // An estimate and its error for each column, and then 1 if the hospital has patients.
-    private static int MeasureOwn(Design design) => 2 * design.Columns.Length + 1;
+    private static int GetLocalVectorLength(Design design) => 2 * design.Columns.Length + 1;
 
     private static JobResult WarnOfMissing(JobResult result, List<HospitalEstimateRow> rows)
     {
@@ -121,9 +122,9 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         where column.Term?.Variables.All(term.Variables.Contains) == true
         select new Grouping("by-hospital", term.Variables);
 
-    private int MeasureGroups(DesignColumn column) => (int)ListGroupings(column).Sum(grouping => grouping.Cells);
+    private int CountGroups(DesignColumn column) => (int)ListGroupings(column).Sum(grouping => grouping.Cells);
 
-    private double[] CountOwn(DesignColumn column, JobPatients patients)
+    private double[] CountLocalGroups(DesignColumn column, JobPatients patients)
     {
         var selection = main.Cohort.Selection;
         var counts = new CohortCounts(selection, selection.CountPatients(patients));
@@ -132,9 +133,9 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
 
     private double[] CountWithoutEstimate(AnalysisState state, JobPatients patients)
     {
-        var own = new Centre("", FitAlone(state, patients));
+        var local = new HospitalFit("", FitLocally(state, patients));
         var counts = main.CreateDesign(state).Columns.SelectMany(
-            (column, k) => own.Read(k).Exists ? new double[MeasureGroups(column)] : CountOwn(column, patients));
+            (column, k) => local.Read(k).Exists ? new double[CountGroups(column)] : CountLocalGroups(column, patients));
         return [.. counts];
     }
 
@@ -143,50 +144,51 @@ internal sealed class PerHospitalFitStage(FormulaFit main, int patientsPerCoeffi
         var at = 0;
         foreach (var column in main.CreateDesign(state).Columns)
         {
-            var groups = totals.Slice(at, MeasureGroups(column));
+            var groups = totals.Slice(at, CountGroups(column));
             at += groups.Length;
-            if (groups.Any(Small.IsSmall))
+            if (groups.Any(SmallCountRule.IsSmall))
                 yield return column.Term!.Name;
         }
     }
 
-    private double[] ListAllowed(AnalysisState state, JobPatients patients)
+    private double[] ListPublishableEstimates(AnalysisState state, JobPatients patients)
     {
-        var numbers = FitAlone(state, patients);
+        var numbers = FitLocally(state, patients);
         var omitted = state.Find<HospitalEstimates>()!.Omitted;
-        Clear(state, numbers, column => MeasureGroups(column) == 0 || omitted.Contains(column.Term!.Name));
+        ClearWithheld(state, numbers, column => CountGroups(column) == 0 || omitted.Contains(column.Term!.Name));
         return [.. numbers, Math.Min(1, main.Cohort.Selection.Apply(patients).Count)];
     }
 
-    private void Clear(AnalysisState state, double[] numbers, Predicate<DesignColumn> isWithheld)
+    private void ClearWithheld(AnalysisState state, double[] numbers, Predicate<DesignColumn> isWithheld)
     {
         foreach (var (k, _) in main.CreateDesign(state).Columns.Index().Where(column => isWithheld(column.Item)))
             numbers.AsSpan(2 * k, 2).Clear();
     }
 
-    private double[] FitAlone(AnalysisState state, JobPatients patients)
+    private double[] FitLocally(AnalysisState state, JobPatients patients)
     {
         var design = main.CreateDesign(state);
         var records = main.Cohort.Selection.Apply(patients);
-        var none = new double[2 * design.Columns.Length];
+        var noEstimates = new double[2 * design.Columns.Length];
         if (records.Count < (double)design.Columns.Length * patientsPerCoefficient)
-            return none;
+            return noEstimates;
         var method = main.CreateInput(state).Method;
         var rows = main.Model.Tabulate(design, records, main.Weigh(state, records));
         try
         {
             var numbers = ListNumbers(new Estimates(method, method.Run(rows)));
-            Clear(state, numbers, column => CountOwn(column, patients).Any(Small.IsSmall));
+            ClearWithheld(state, numbers, column => CountLocalGroups(column, patients).Any(SmallCountRule.IsSmall));
             return numbers;
         }
         catch (FaultException)
         {
-            // As without any event. It must look like every other reason to have no estimate.
-            return none;
+            // The fit can fail, for example without any event. That must be indistinguishable from other missing
+            // estimates.
+            return noEstimates;
         }
     }
 
-    private sealed record Centre(string Name, double[] Numbers)
+    private sealed record HospitalFit(string Name, double[] Numbers)
     {
         public bool HasPatients => Numbers[^1] > 0;
 

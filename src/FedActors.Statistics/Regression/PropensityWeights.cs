@@ -1,5 +1,5 @@
 //  Propensity weights
-//      With the chance e of treatment, a treated row has the weight t/e, and an untreated one t/(1 - e).
+//      With the probability e of treatment, a treated row has the weight t/e, and an untreated one t/(1 - e).
 //      t is 1 (ate), e (att) or e (1 - e) (overlap).
 //  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390; Austin, Stuart, Stat. Med. 2015;34:3661 (balance).
 
@@ -20,12 +20,12 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>Weighs each row by its chance of treatment. After the fit of that chance, one sum gives the balance.
-/// </summary>
+/// <summary>Weights each row by its propensity score. After the propensity model is fitted, one secure sum gives the
+/// covariate balance.</summary>
 internal sealed class PropensityWeights : IAnalysis
 {
     // Austin's usual limit for a standardised difference.
-    private const double Balanced = 0.1;
+    private const double MaxBalancedSmd = 0.1;
 
     private static readonly BinomialDistribution Logistic = new();
 
@@ -50,11 +50,10 @@ internal sealed class PropensityWeights : IAnalysis
     /// <summary>The part that must come before this one.</summary>
     public ModelFitStage Fitting { get; }
 
-    public AnalysisLimits Limits { get; } = new(
-        MaxRounds: 1)
-    { Sums = ["sums of the inputs among treated and untreated"] };
+    public AnalysisLimits Limits { get; } =
+        new(MaxRounds: 1) { Sums = ["sums of the inputs among treated and untreated"] };
 
-    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(MeasureBalance(_model.WidestDesign));
+    public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.OfReals(GetBalanceVectorLength(_model.WidestDesign));
 
     /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
     public AnalysisState Start(AnalysisState before)
@@ -70,7 +69,7 @@ internal sealed class PropensityWeights : IAnalysis
     {
         if (state.Sums > 0)
             return null;
-        var length = MeasureBalance(CreateDesign(state));
+        var length = GetBalanceVectorLength(CreateDesign(state));
         return new SumStep("balance", _job, TableQuestion.AskForReals(length, patients => SumArms(state, patients)));
     }
 
@@ -104,16 +103,16 @@ internal sealed class PropensityWeights : IAnalysis
                 + "standardised mean difference divides by the root of the mean of both arms' unweighted variances.");
         if (_model.Outcome is { Column.Values: [_, var treated] })
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
-        string[] unbalanced = [.. rows.Where(row => Math.Abs(row.SmdAfter) > Balanced).Select(row => row.Term)];
+        string[] unbalanced = [.. rows.Where(row => Math.Abs(row.SmdAfter) > MaxBalancedSmd).Select(row => row.Term)];
         if (unbalanced.Length > 0)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful,
                 "After weighting, the arms still differ by more than "
-                + $"{Balanced} standard deviations in {TruncatedList.Quote(unbalanced)}. Improve the propensity model.",
+                + $"{MaxBalancedSmd} standard deviations in {TruncatedList.Quote(unbalanced)}. Improve the propensity model.",
                 unbalanced);
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
                 + "its effective size is below a tenth of its rows. Consider estimand = overlap.");
-        return hospitals.AddTo(result, Balanced, _model.Formula.HasHospitalStrata);
+        return hospitals.AddTo(result, MaxBalancedSmd, _model.Formula.HasHospitalStrata);
     }
 
     /// <summary>The weight of each record. It stays at the hospital.</summary>
@@ -125,24 +124,24 @@ internal sealed class PropensityWeights : IAnalysis
         var point = fit.Search!.Point;
         var rows = method.Prepare(_model.Tabulate(design, records, weights: null), fit, point);
         var weights = new double[rows.Rows];
-        // The own intercept of a hospital with one arm is infinite, so its patients are certain to be in that arm.
+        // The intercept of a hospital with one arm is infinite, so its patients are certain to be in that arm.
         var isCertain = _model.Formula.HasHospitalStrata && HospitalBalance.HasOneArm(rows);
         for (var row = 0; row < weights.Length; row++)
         {
-            var treated = isCertain ? rows.Labels[row] : Logistic.Predict(rows.Score(row, point));
-            var untreated = isCertain ? 1 - treated : Logistic.Predict(-rows.Score(row, point));
-            var target = _estimand switch
+            var propensity = isCertain ? rows.Labels[row] : Logistic.Predict(rows.Score(row, point));
+            var complement = isCertain ? 1 - propensity : Logistic.Predict(-rows.Score(row, point));
+            var tilting = _estimand switch
             {
                 Estimand.Ate => 1,
-                Estimand.Att => treated,
-                _ => treated * untreated,
+                Estimand.Att => propensity,
+                _ => propensity * complement,
             };
-            weights[row] = target / (rows.Labels[row] == 1 ? treated : untreated);
+            weights[row] = tilting / (rows.Labels[row] == 1 ? propensity : complement);
         }
         return weights;
     }
 
-    private static int MeasureBalance(Design design) =>
+    private static int GetBalanceVectorLength(Design design) =>
         HospitalBalance.Length + 2 * ArmSums.Measure(design.Columns.Length);
 
     private Design CreateDesign(AnalysisState state) => _model.CreateDesign(_cohort.Read(state));
@@ -183,13 +182,16 @@ internal sealed class PropensityWeights : IAnalysis
     // The sums of one arm: rows, weights, squared weights. Then for each column: values, squares, weighted values.
     private sealed class ArmSums(double[] numbers)
     {
-        private const int Width = 3;
+        private const int RowsAt = 0, WeightsAt = 1, SquaredWeightsAt = 2;
+        private const int SquaresAt = 1, WeightedAt = 2, Width = 3;
 
-        public double Rows => numbers[0];
+        public double Rows => numbers[RowsAt];
 
         /// <summary>Source: Kish, Survey Sampling, 1965.</summary>
-        public double EffectiveSize => numbers[1] * numbers[1] / numbers[2];
+        public double EffectiveSize => numbers[WeightsAt] * numbers[WeightsAt] / numbers[SquaredWeightsAt];
 
+        /// <summary>The length of the sums for this many columns, which is also the offset of the next
+        /// column.</summary>
         public static int Measure(int columns) => Width * (1 + columns);
 
         public static double[] Sum(PatientTable rows, int arm)
@@ -198,15 +200,15 @@ internal sealed class PropensityWeights : IAnalysis
             foreach (var row in Enumerable.Range(0, rows.Rows).Where(row => rows.Labels[row] == arm))
             {
                 var weight = rows.GetWeight(row);
-                sums[0]++;
-                sums[1] += weight;
-                sums[2] += weight * weight;
+                sums[RowsAt]++;
+                sums[WeightsAt] += weight;
+                sums[SquaredWeightsAt] += weight * weight;
                 for (var k = 0; k < rows.Features; k++)
                 {
                     var value = rows.Row(row)[k];
                     sums[Measure(k)] += value;
-                    sums[Measure(k) + 1] += value * value;
-                    sums[Measure(k) + 2] += weight * value;
+                    sums[Measure(k) + SquaresAt] += value * value;
+                    sums[Measure(k) + WeightedAt] += weight * value;
                 }
             }
             return sums;
@@ -215,8 +217,8 @@ internal sealed class PropensityWeights : IAnalysis
         public double Mean(int column) => numbers[Measure(column)] / Rows;
 
         public double Variance(int column) =>
-            (numbers[Measure(column) + 1] - numbers[Measure(column)] * Mean(column)) / (Rows - 1);
+            (numbers[Measure(column) + SquaresAt] - numbers[Measure(column)] * Mean(column)) / (Rows - 1);
 
-        public double WeightedMean(int column) => numbers[Measure(column) + 2] / numbers[1];
+        public double WeightedMean(int column) => numbers[Measure(column) + WeightedAt] / numbers[WeightsAt];
     }
 }

@@ -7,6 +7,7 @@ using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Regression;
 
+/// <summary>A hospital's local estimate of a coefficient.</summary>
 /// <param name="Error">0 if the hospital has no estimate.</param>
 internal sealed record HospitalEstimate(string Hospital, double Value, double Error)
 {
@@ -16,48 +17,54 @@ internal sealed record HospitalEstimate(string Hospital, double Value, double Er
 /// <summary>Combines the hospitals' estimates of one coefficient.</summary>
 internal sealed class RandomEffects
 {
+    private const double NaN = double.NaN;
+
     private readonly HospitalEstimate[] _estimates;
-    private readonly double _q;
+    private readonly double _cochranQ;
     private readonly double _tau2;
 
-    /// <param name="estimates">All exist. Fewer than two have no summary.</param>
+    /// <param name="estimates">Only estimates that exist. With fewer than two, the pooled statistics are NaN.</param>
     public RandomEffects(HospitalEstimate[] estimates)
     {
         _estimates = estimates;
         var weights = Array.ConvertAll(estimates, one => 1 / (one.Error * one.Error));
-        var total = weights.Sum();
-        var mean = estimates.Zip(weights, (one, weight) => weight * one.Value).Sum() / total;
-        _q = estimates.Zip(weights, (one, weight) => weight * (one.Value - mean) * (one.Value - mean)).Sum();
-        var spread = total - weights.Sum(weight => weight * weight) / total;
-        _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_q - DegreesOfFreedom) / spread);
+        var totalWeight = weights.Sum();
+        var mean = estimates.Zip(weights, (one, weight) => weight * one.Value).Sum() / totalWeight;
+        _cochranQ = estimates.Zip(weights, (one, weight) => weight * (one.Value - mean) * (one.Value - mean)).Sum();
+        var scalingFactor = totalWeight - weights.Sum(weight => weight * weight) / totalWeight;
+        _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_cochranQ - DegreesOfFreedom) / scalingFactor);
     }
 
     private int DegreesOfFreedom => _estimates.Length - 1;
 
-    /// <param name="one">It need not exist.</param>
-    public HospitalEstimateRow Describe(string term, HospitalEstimate one)
+    /// <summary>Creates a hospital's row, with its relative weight. The numbers are NaN if it has no
+    /// estimate.</summary>
+    public HospitalEstimateRow Describe(string term, HospitalEstimate estimate)
     {
-        const double None = double.NaN;
-        if (!one.Exists)
-            return new HospitalEstimateRow(term, one.Hospital, None, None, None, None, None);
-        var (low, high) = Interval.Around(one.Value, one.Error);
-        var weight = Weigh(one) / _estimates.Sum(Weigh);
-        return new HospitalEstimateRow(term, one.Hospital, one.Value, one.Error, low, high, weight);
+        if (!estimate.Exists)
+            return new HospitalEstimateRow(
+                term, estimate.Hospital, Estimate: NaN, StandardError: NaN, Low: NaN, High: NaN, Weight: NaN);
+        var (low, high) = Interval.Around(estimate.Value, estimate.Error);
+        var weight = GetWeight(estimate) / _estimates.Sum(GetWeight);
+        return new HospitalEstimateRow(term, estimate.Hospital, estimate.Value, estimate.Error, low, high, weight);
     }
 
+    /// <summary>Creates the row with the pooled estimate and the heterogeneity statistics.</summary>
     public HeterogeneityRow Summarise(string name)
     {
-        const double None = double.NaN;
         if (double.IsNaN(_tau2))
-            return new HeterogeneityRow(name, None, None, None, None, None, None, None, None, None, _estimates.Length);
-        var total = _estimates.Sum(Weigh);
-        var mean = _estimates.Sum(one => Weigh(one) * one.Value) / total;
-        var term = Significance.Describe("", mean, 1 / Math.Sqrt(total));
-        var share = _q > DegreesOfFreedom ? 100 * (_q - DegreesOfFreedom) / _q : 0;
+            return new HeterogeneityRow(
+                name, Estimate: NaN, StandardError: NaN, Low: NaN, High: NaN, P: NaN,
+                Tau2: NaN, I2Percent: NaN, Q: NaN, POfQ: NaN, Hospitals: _estimates.Length);
+        var totalWeight = _estimates.Sum(GetWeight);
+        var mean = _estimates.Sum(one => GetWeight(one) * one.Value) / totalWeight;
+        var pooled = Significance.Describe("", mean, 1 / Math.Sqrt(totalWeight));
+        var iSquaredPercent = _cochranQ > DegreesOfFreedom ? 100 * (_cochranQ - DegreesOfFreedom) / _cochranQ : 0;
+        var heterogeneityTest = Significance.TestChiSquare("", _cochranQ, DegreesOfFreedom);
         return new HeterogeneityRow(
-            name, mean, term.StandardError!.Value, term.Low!.Value, term.High!.Value, term.P!.Value,
-            _tau2, share, _q, Significance.TestChiSquare("", _q, DegreesOfFreedom).P, _estimates.Length);
+            name, mean, pooled.StandardError!.Value, pooled.Low!.Value, pooled.High!.Value, pooled.P!.Value,
+            _tau2, iSquaredPercent, _cochranQ, heterogeneityTest.P, _estimates.Length);
     }
 
-    private double Weigh(HospitalEstimate one) => 1 / (one.Error * one.Error + _tau2);
+    private double GetWeight(HospitalEstimate one) => 1 / (one.Error * one.Error + _tau2);
 }

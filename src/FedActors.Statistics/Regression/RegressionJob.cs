@@ -16,32 +16,33 @@ using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>The analysis <c>regression</c>: count, weigh, fit, publish. See Regression.md.</summary>
+/// <summary>The analysis <c>regression</c>. It counts the cohort, computes any weights, fits the model and publishes
+/// the result. See Regression.md.</summary>
 internal sealed class RegressionJob
 {
     private readonly PropensityWeights? _propensity;
     private readonly Treatment? _treatment;
     private readonly Subgroups? _subgroups;
-    private readonly CoefficientSums _sums;
+    private readonly CoefficientSums _coefficientSums;
     private readonly RegressionFamily _family;
 
-    // Null unless small groups have changed the job.
-    private readonly RegressionJob? _asked;
+    // The job as it was requested, before small groups were removed. Null if this is that job.
+    private readonly RegressionJob? _original;
 
     /// <exception cref="FaultException">The job's settings or formulas have a fault.</exception>
     public RegressionJob(RegressionSettings settings, RegressionFamily family, JobContext job)
-        : this(settings, family, job, ModelChanges.None, asked: null)
+        : this(settings, family, job, ModelChanges.None, original: null)
     {
     }
 
     private RegressionJob(
         RegressionSettings settings, RegressionFamily family, JobContext job, ModelChanges changes,
-            RegressionJob? asked)
+            RegressionJob? original)
     {
         Job = job;
         Settings = settings;
         _family = family;
-        _asked = asked;
+        _original = original;
         Plan = new RegressionPlan(settings, family, job.Columns, changes);
         var imputation = settings.Mice is { } mice ? ImputationPlan.Bind(Plan.Model, mice) : null;
         _treatment = settings.Effects is { } arms && !HasLostTreatment ? new Treatment(Plan.Model, arms) : null;
@@ -50,10 +51,10 @@ internal sealed class RegressionJob
         Selection = new Selection { Imputed = imputation?.Optional ?? [] };
         SelectRows();
         imputation?.AddTo(Selection);
-        foreach (var model in Models.Where(IsTooWide))
-            throw model.Formula.Refuse($"The formula has {Derivatives.MaxForHessian} coefficients or more.",
+        if (Models.FirstOrDefault(IsTooWide) is { } tooWide)
+            throw tooWide.Formula.Refuse($"The formula has {Derivatives.MaxForHessian} coefficients or more.",
                 "Use fewer terms, or analysis = train.");
-        _sums = new CoefficientSums((asked ?? this).Plan.Model, settings.Contrasts);
+        _coefficientSums = new CoefficientSums((original ?? this).Plan.Model, settings.Contrasts);
         Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
         if (Plan.Propensity is { } treatment)
             _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
@@ -93,7 +94,7 @@ internal sealed class RegressionJob
             // A job file may have written out the errors that its weights need anyway.
             var defaults = Settings.ChooseErrors(_family);
             var errors = Settings.Errors ?? (defaults == ErrorMethod.Model ? null : defaults);
-            return new RegressionAdvice(Settings with { Errors = errors }, Job.Columns, Check);
+            return new RegressionAdvice(Settings with { Errors = errors }, Job.Columns, ValidateAlternative);
         }
     }
 
@@ -104,10 +105,10 @@ internal sealed class RegressionJob
 
     private bool IsPrognostic => Plan.Model.Spec.Allows(ModelOptions.Prognosis);
 
-    private bool HasLostTreatment => _asked?._treatment is { } asked
-        && !Plan.Model.Formula.Variables.Any(one => one.Name == asked.Variable.Name && !Plan.IsConstant(one));
+    private bool HasLostTreatment => _original?._treatment is { } original
+        && !Plan.Model.Formula.Variables.Any(one => one.Name == original.Variable.Name && !Plan.IsConstant(one));
 
-    private bool HasLostAllTerms => _asked is not null && !Plan.HasCoefficients;
+    private bool HasLostAllTerms => _original is not null && !Plan.HasCoefficients;
 
     /// <summary>The same job without its small groups.</summary>
     public RegressionJob Change(ModelChanges changes) =>
@@ -116,7 +117,8 @@ internal sealed class RegressionJob
     public CountedJob Compose()
     {
         var limits =
-            Plan.DescribeLimits(_sums.MaxCells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
+            Plan.DescribeLimits(
+                _coefficientSums.MaxCells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
         if (HasLostAllTerms)
             return new CountedJob(Cohort, [new PublicationStage(limits, (_, result) => WarnOfEmptyModel(result))]);
         return new CountedJob(Cohort,
@@ -125,7 +127,7 @@ internal sealed class RegressionJob
             new PublicationStage(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
             .. ListEffects(),
             new PublicationStage(
-                new AnalysisLimits(0), (state, result) => _sums.AddTo(result, ReadCoefficients(state))),
+                new AnalysisLimits(0), (state, result) => _coefficientSums.AddTo(result, ReadCoefficients(state))),
             .. ListPrognosis(),
             .. ListChecks(),
         ]);
@@ -193,7 +195,8 @@ internal sealed class RegressionJob
             yield return new AnalysisSequence(new LeaveOneHospitalOut(this).ListParts());
     }
 
-    // One completed table shows a confounder as well as all of them.
+    // The fit that the diagnostics examine. With multiple imputation, the first completed data set is enough to detect
+    // confounding.
     private CheckedFit ReadFit(AnalysisState state)
     {
         var coefficients = Plan.Model.ListCoefficients(Main.CreateDesign(state));
@@ -212,10 +215,11 @@ internal sealed class RegressionJob
             input, fit, values, DeterministicSum.Dot(values, fit.Moments!.Centres) + fit.Moments.MeanOffset);
     }
 
-    private void Check(RegressionSettings other)
+    // Throws if settings that the advice would suggest do not make a valid job.
+    private void ValidateAlternative(RegressionSettings alternative)
     {
-        var family = other.Family == Settings.Family ? _family : FamilyCatalog.BuiltIn.Find(other.Family);
-        _ = new RegressionJob(other, family, Job).Compose();
+        var family = alternative.Family == Settings.Family ? _family : FamilyCatalog.BuiltIn.Find(alternative.Family);
+        _ = new RegressionJob(alternative, family, Job).Compose();
     }
 
     private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })
@@ -231,7 +235,7 @@ internal sealed class RegressionJob
             model.AddTo(Selection);
         Plan.Model.Spec.DeclareOutcome(Selection);
         if (Plan.Weights is { } weights)
-            NeedWeights(weights);
+            RequireWeights(weights);
         _treatment?.AddTo(Selection);
         _subgroups?.AddTo(Selection, Settings.PatientsPerCoefficient);
         ReferenceHospital.AddTo(Selection, Plan.Model);
@@ -240,7 +244,7 @@ internal sealed class RegressionJob
             Selection.LeaveOutSmallHospitals(Job.MinimumCount);
     }
 
-    private void NeedWeights(Expression weights)
+    private void RequireWeights(Expression weights)
     {
         Selection.Need("weights", weights);
         Selection.Keep($"the weight '{weights.Name}' is 0", weights.Test(weight => weight != 0));

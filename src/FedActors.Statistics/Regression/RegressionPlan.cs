@@ -47,7 +47,7 @@ internal sealed class RegressionPlan
     /// <summary>The model of the treatment; null without propensity weights.</summary>
     public FormulaModel? Propensity { get; }
 
-    /// <summary>The most that the model can have, whatever levels the patients have.</summary>
+    /// <summary>The coefficients of the model if every declared level occurs.</summary>
     public List<Coefficient> WidestCoefficients => Model.ListCoefficients(Model.WidestDesign);
 
     /// <summary>False if small groups have left nothing to fit.</summary>
@@ -65,15 +65,15 @@ internal sealed class RegressionPlan
     public bool IsConstant(Variable variable) => Model.Formula.Changes.IsConstant(variable.Name);
 
     /// <summary>What officers must know of the models.</summary>
-    /// <param name="further">The published numbers beside the coefficients.</param>
-    public AnalysisLimits DescribeLimits(long further = 0)
+    /// <param name="extraCells">The number of published values other than the coefficients.</param>
+    public AnalysisLimits DescribeLimits(long extraCells = 0)
     {
         var work = $"fits a regression ({_settings.Family})";
         var widest = Math.Max(WidestCoefficients.Count, Propensity?.WidestDesign.Columns.Length ?? 0);
-        return new AnalysisLimits(MaxRounds: 0) { Work = [work], MaxCells = CellsOfCoefficient * widest + further };
+        return new AnalysisLimits(MaxRounds: 0) { Work = [work], MaxCells = CellsOfCoefficient * widest + extraCells };
     }
 
-    // Null if small groups have left nothing to weigh by.
+    // Null if small groups have left no term in the propensity model.
     private static FormulaModel? BindPropensity(Formula formula)
     {
         var model = new FormulaModel(formula.RequireFixed(), new BinomialFamily().Bind(formula, new FamilyKeys()));

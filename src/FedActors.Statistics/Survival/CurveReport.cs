@@ -10,7 +10,8 @@ namespace FedActors.Statistics.Survival;
 /// <summary>Publishes the curves and their medians. The job's <c>times</c> only say where to print them.</summary>
 internal sealed class CurveReport
 {
-    // All drawn curves share so many numbers, and so do all printed curves of a job without times.
+    // The number of published values that all drawn curves share. The printed curves of a job without times have the
+    // same limit.
     private const int SharedCells = 1000;
     private const int MinPoints = 3;
 
@@ -58,10 +59,15 @@ internal sealed class CurveReport
             foreach (var curve in _curves)
                 result = AddCurve(result, curve, cause, maxDrawn);
         }
-        result = _curves.Aggregate(result, WarnOfEarlyEnd);
-        var present = Enumerable.Range(0, _groups.Count).Where(group => _groups[group].Patients > 0).ToList();
-        result = WarnOfSmallGroups(result, present).Add(MedianRow.Table.Write(present.Select(FindMedian)));
-        return DescribeMethods().Aggregate(WarnOfNearTimes(result), (soFar, sentence) => soFar.Explain(sentence));
+        foreach (var curve in _curves)
+            result = WarnOfEarlyEnd(result, curve);
+        var nonEmptyGroups = Enumerable.Range(0, _groups.Count).Where(group => _groups[group].Patients > 0).ToList();
+        result = WarnOfSmallGroups(result, nonEmptyGroups)
+            .Add(MedianRow.Table.Write(nonEmptyGroups.Select(FindMedian)));
+        result = WarnOfNearTimes(result);
+        foreach (var sentence in DescribeMethods())
+            result = result.Explain(sentence);
+        return result;
     }
 
     private IEnumerable<int> ListCauses()
@@ -73,7 +79,8 @@ internal sealed class CurveReport
 
     private string Name(Curve curve) => _survival.NameGroup(curve.Group);
 
-    // The times of the patients if they are few, and no step is a small group. Else round times at equal distances.
+    // Uses the observed times if there are few, and each has at least the minimum count. Otherwise uses an evenly
+    // spaced grid of round times.
     private ImmutableArray<double> ChooseTimes()
     {
         if (_curves.Count == 0)
@@ -81,17 +88,17 @@ internal sealed class CurveReport
         var perGroup = SharedCells / _survival.Groups - MedianRow.Cells;
         var max = Math.Max(MinPoints, perGroup / (_survival.Causes * SurvivalPoint.Cells));
         var steps = _groups.SelectMany(group => group.Steps).ToList();
-        var own = steps.Select(step => step.Time).Distinct().ToList();
+        var distinctTimes = steps.Select(step => step.Time).Distinct().ToList();
         if (Minimum > 1)
             max = Math.Min(max, MaxRoundedPoints);
-        if (own.Count <= max && steps.TrueForAll(step => step.Patients >= Minimum))
-            return [.. own.Order()];
+        if (distinctTimes.Count <= max && steps.TrueForAll(step => step.Patients >= Minimum))
+            return [.. distinctTimes.Order()];
 
         var last = _curves.Max(curve => curve.Steps.FindReach(Minimum));
         var distance = ListRoundDistances().First(one => last / one < max);
-        var round = Enumerable.Range(1, (int)(last / distance))
+        var roundTimes = Enumerable.Range(1, (int)(last / distance))
             .Select(k => SurvivalOutcome.KeepTenDigits(k * distance));
-        return [.. round.Where(time => time < last), last];
+        return [.. roundTimes.Where(time => time < last), last];
     }
 
     private IEnumerable<double> ListRoundDistances()
@@ -124,22 +131,22 @@ internal sealed class CurveReport
         var isSurvival = _survival.Causes == 1;
         var name = isSurvival ? Name(curve) : $"{Name(curve)}; {_survival.NameCause(cause)}";
         var values = (isSurvival ? curve.Table.TraceSurvival() : curve.Table.TraceIncidence(cause)).ToList();
-        var small = result.SmallCounts;
+        var smallCounts = result.SmallCounts;
         var points = new List<SurvivalPoint>();
-        var atRisk = small.Round(curve.Steps.Patients);
+        var atRisk = smallCounts.Round(curve.Steps.Patients);
         foreach (var (k, time) in ListShown(curve).Index())
         {
             var value = Find(time);
             var (low, high) = value.Bound();
-            var remaining = small.Round(curve.Steps.Count(own => own > time));
-            var observed = small.Round(curve.Steps.Count(own => own >= time));
+            var remaining = smallCounts.Round(curve.Steps.Count(stepTime => stepTime > time));
+            var observed = smallCounts.Round(curve.Steps.Count(stepTime => stepTime >= time));
             points.Add(new SurvivalPoint(_times[k], value.Share, value.Error, low, high, atRisk, remaining, observed));
             atRisk = remaining;
         }
 
         var times = ListDrawn(curve, cause);
-        var every = (times.Count + maxDrawn - 1) / maxDrawn;
-        var drawn = times.Where((_, k) => (k + 1) % every == 0).Select(Find)
+        var stride = (times.Count + maxDrawn - 1) / maxDrawn;
+        var drawn = times.Where((_, k) => (k + 1) % stride == 0).Select(Find)
             .Select(value => new DrawnPoint(value.Time, value.Share, value.Bound().Low, value.Bound().High));
         var schema = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
         return result.Add(schema.Write(points) with { Group = name })
@@ -158,7 +165,8 @@ internal sealed class CurveReport
             LifeTable.FindMedian(values, value => value.Bound().High));
     }
 
-    // Nobody has asked for the times that the job chose itself.
+    // Warns if follow-up ends before a requested time. For automatically chosen times, warns only if the curve is
+    // empty.
     private JobResult WarnOfEarlyEnd(JobResult result, Curve curve)
     {
         var shown = ListShown(curve).Count;
@@ -169,9 +177,9 @@ internal sealed class CurveReport
             _survival.ListTerms());
     }
 
-    private JobResult WarnOfSmallGroups(JobResult result, List<int> present)
+    private JobResult WarnOfSmallGroups(JobResult result, List<int> nonEmptyGroups)
     {
-        var names = present.Where(group => _groups[group].Steps.IsEmpty).Select(_survival.NameGroup).ToList();
+        var names = nonEmptyGroups.Where(group => _groups[group].Steps.IsEmpty).Select(_survival.NameGroup).ToList();
         if (names.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {Minimum} patients has no curve and "

@@ -19,8 +19,9 @@ namespace FedActors.Statistics.Survival;
 /// <summary>The analysis <c>survival</c> with differential privacy.</summary>
 internal sealed class NoisyCurves
 {
-    // A point needs so many times the noise of the patients who are observed beyond it.
-    private const double ObservedPerNoise = 5;
+    // A point is published only if the count of patients observed beyond it is this many standard deviations of its
+    // noise.
+    private const double MinSignalToNoise = 5;
 
     // A reader sees a difference of one percentage point.
     private const double VisibleBias = 0.01;
@@ -41,7 +42,8 @@ internal sealed class NoisyCurves
         if (survival.Causes > 1)
             throw NoiseFaults.RefuseUnproven("formula", "competing risks",
                 "Compare the status with one value, or with a list of values.");
-        _cohort = new NoisyCohort(survival.Job, survival.Selection, RepeatedSum.PlanBudget(survival.Job), MeasureNeed)
+        _cohort = new NoisyCohort(
+            survival.Job, survival.Selection, RepeatedSum.PlanBudget(survival.Job), GetRequiredSampleSize)
         {
             Columns = new(survival.Job)
             {
@@ -51,7 +53,7 @@ internal sealed class NoisyCurves
         };
     }
 
-    // Censored and dead in each interval, and then those who are observed until the end.
+    // A group's cells: a pair (censored, events) for each interval, then the patients observed until the last time.
     private int GroupLength => 2 * _grid.Intervals + 1;
 
     public IEnumerable<IAnalysis> ListParts()
@@ -71,28 +73,28 @@ internal sealed class NoisyCurves
     /// <param name="noise">The standard deviation of each cell.</param>
     public static IEnumerable<NoisyEstimate> Estimate(double[] cells, double noise, int minimum)
     {
-        // How each cell moves the logarithm of the survival.
-        var slopes = new double[cells.Length];
+        // The derivative of log survival with respect to each cell.
+        var logGradient = new double[cells.Length];
         var survival = 1.0;
         for (var at = 0; at + 2 < cells.Length; at += 2)
         {
-            var later = cells[(at + 2)..];
+            var laterCells = cells[(at + 2)..];
             var atRisk = cells[at..].Sum();
             var surviving = atRisk - cells[at + 1];
-            var min = Math.Max(minimum, ObservedPerNoise * noise * Math.Sqrt(later.Length));
-            if (Math.Min(later.Sum(), Math.Min(atRisk, surviving)) < min)
+            var minObserved = Math.Max(minimum, MinSignalToNoise * noise * Math.Sqrt(laterCells.Length));
+            if (Math.Min(laterCells.Sum(), Math.Min(atRisk, surviving)) < minObserved)
                 yield break;
             survival *= surviving / atRisk;
             for (var cell = at; cell < cells.Length; cell++)
-                slopes[cell] += (cell == at + 1 ? 0 : 1 / surviving) - 1 / atRisk;
-            var squares = Array.ConvertAll(slopes, slope => survival * survival * slope * slope);
-            var ofSampling = squares.Zip(cells, (square, count) => square * Math.Max(0, count)).Sum();
-            yield return new NoisyEstimate(survival, ofSampling, squares.Sum() * noise * noise);
+                logGradient[cell] += (cell == at + 1 ? 0 : 1 / surviving) - 1 / atRisk;
+            var squaredGradient = Array.ConvertAll(logGradient, slope => survival * survival * slope * slope);
+            var samplingVariance = squaredGradient.Zip(cells, (square, count) => square * Math.Max(0, count)).Sum();
+            yield return new NoisyEstimate(survival, samplingVariance, squaredGradient.Sum() * noise * noise);
         }
     }
 
     // Noise can make a curve rise. Each point becomes the middle of the highest later value and the lowest earlier one.
-    private static double Smooth(List<NoisyEstimate> curve, int k) =>
+    private static double MakeMonotone(List<NoisyEstimate> curve, int k) =>
         (curve[k..].Max(point => point.Value) + curve[..(k + 1)].Min(point => point.Value)) / 2;
 
     private static JobResult WarnOfRounding(JobResult result, double bias) => bias > VisibleBias
@@ -101,9 +103,9 @@ internal sealed class NoisyCurves
             + "times.")
         : result;
 
-    private RequiredSampleSize MeasureNeed(double noise) => new(
+    private RequiredSampleSize GetRequiredSampleSize(double noise) => new(
         "for a noise that is smaller than the sampling error at the last time",
-        _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * ObservedPerNoise * noise),
+        _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * MinSignalToNoise * noise),
         _survival.Groups * _grid.Intervals * noise * noise);
 
     private JobResult Publish(AnalysisState state, JobResult result)
@@ -113,35 +115,35 @@ internal sealed class NoisyCurves
         var events = groups.Sum(cells => cells.Where((_, cell) => cell % 2 == 1).Sum());
         result = _cohort.AddPatients(result, totals.Sum(), events, noise * Math.Sqrt(totals.Length));
 
-        var named = new List<NamedEstimate>();
+        var estimates = new List<NamedEstimate>();
         var medians = new List<MedianRow>();
         var bias = 0.0;
         foreach (var (group, cells) in groups.Index())
         {
             var name = _survival.NameGroup(group);
             var curve = Estimate(cells, noise, result.MinimumCount).ToList();
-            named.AddRange(curve.Select((point, k) => new NamedEstimate($"{name}, time {NameTime(k)}", point)));
-            var points = Trace(cells, curve);
+            estimates.AddRange(curve.Select((point, k) => new NamedEstimate($"{name}, time {FormatTime(k)}", point)));
+            var points = CreatePoints(cells, curve);
             result = result.Add(SurvivalPoint.Survival.Write(points) with { Group = name });
             medians.Add(FindMedian(name, points));
-            bias = Math.Max(bias, BoundRounding(cells, curve));
+            bias = Math.Max(bias, BoundDiscretisationBias(cells, curve));
             if (curve.Count < _grid.Intervals)
                 result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the curve of {name} from time "
-                    + $"{NameTime(curve.Count)} on. Too few of its patients were observed for so long. List fewer or "
+                    + $"{FormatTime(curve.Count)} on. Too few of its patients were observed for so long. List fewer or "
                     + "earlier times, include more patients, or raise privacy.epsilon.");
         }
         result = result.Add(MedianRow.Table.Write(medians));
-        return WarnOfRounding(NoisyEstimate.AddShares(result, named), bias).Explain(
+        return WarnOfRounding(NoisyEstimate.AddShares(result, estimates), bias).Explain(
             $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
             + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95 % intervals (delta "
             + "method) include the noise. The numbers at risk contain noise, and the groups were not tested. A "
             + "median is the first time of the grid at which its curve has reached one half.");
     }
 
-    private string NameTime(int interval) => NumberText.Of(_grid.Times[interval]);
+    private string FormatTime(int interval) => NumberText.Of(_grid.Times[interval]);
 
     // How much lower the curve would be if the censored patients had left at the start of their interval.
-    private static double BoundRounding(double[] cells, List<NoisyEstimate> curve)
+    private static double BoundDiscretisationBias(double[] cells, List<NoisyEstimate> curve)
     {
         var lowest = 1.0;
         for (var at = 0; at < 2 * curve.Count; at += 2)
@@ -152,19 +154,25 @@ internal sealed class NoisyCurves
     // A curve reaches one half somewhere before a time of the grid. So the interval begins one time earlier.
     private static MedianRow FindMedian(string group, List<SurvivalPoint> points)
     {
-        var lower = points.FindIndex(point => point.Low <= 0.5);
+        var firstLowIndex = points.FindIndex(point => point.Low <= 0.5);
+        var low = firstLowIndex switch
+        {
+            < 0 => double.NaN,
+            0 => 0,
+            _ => points[firstLowIndex - 1].Time,
+        };
         return new MedianRow(
             group,
             points.Find(point => point.Share <= 0.5)?.Time ?? double.NaN,
-            lower < 0 ? double.NaN : points.ElementAtOrDefault(lower - 1)?.Time ?? 0,
+            low,
             points.Find(point => point.High <= 0.5)?.Time ?? double.NaN);
     }
 
-    private List<SurvivalPoint> Trace(double[] cells, List<NoisyEstimate> curve)
+    private List<SurvivalPoint> CreatePoints(double[] cells, List<NoisyEstimate> curve)
     {
         var points = curve.Select((point, k) =>
         {
-            var smooth = point with { Value = Smooth(curve, k) };
+            var smooth = point with { Value = MakeMonotone(curve, k) };
             var (value, low, high) = smooth.Limit(ValueRange.YesOrNo);
             var atRisk = PublishedCount.Unrounded(Math.Round(cells[(2 * k)..].Sum()));
             var remaining = PublishedCount.Unrounded(Math.Round(cells[(2 * k + 2)..].Sum()));
@@ -186,8 +194,8 @@ internal sealed class NoisyCurves
 
         private int FindCell(double time, bool hasEvent)
         {
-            var lasts = hasEvent ? time > Grid.Times[^1] : time >= Grid.Times[^1];
-            if (lasts)
+            var isObservedToEnd = hasEvent ? time > Grid.Times[^1] : time >= Grid.Times[^1];
+            if (isObservedToEnd)
                 return GroupLength - 1;
             return 2 * Grid.Find(time) + (hasEvent ? 1 : 0);
         }

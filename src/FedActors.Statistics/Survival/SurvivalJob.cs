@@ -19,6 +19,7 @@ internal sealed class SurvivalJob
     private const int MaxGroups = 50;
 
     private readonly Grouping _grouping;
+    // The time horizon of the restricted mean survival time; null if the job does not request it.
     private readonly double? _rmean;
 
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
@@ -65,7 +66,7 @@ internal sealed class SurvivalJob
     /// <summary>Causes count from 1.</summary>
     public int Causes => Classes - 1;
 
-    /// <summary>Censored, and each cause.</summary>
+    /// <summary>The number of event states: censored, and each cause.</summary>
     public int Classes => Outcome.Event.Levels.Length;
 
     /// <summary>The part that says what the job does.</summary>
@@ -117,7 +118,8 @@ internal sealed class SurvivalJob
     public int[] FindGroups(PatientRecords records) =>
         Array.ConvertAll(BindGroup().Evaluate(records), group => (int)group);
 
-    /// <summary>The number of a row's group, from 0.</summary>
+    /// <summary>An expression for the zero-based index of a row's group. The levels of the terms are its mixed-radix
+    /// digits.</summary>
     public Expression BindGroup() => _grouping.Variables.Select(variable => variable.Value).Aggregate(
         Expression.Zero,
         (group, next) => Expression.Combine(ValueKind.Number, x => x[0] * next.Levels.Length + x[1], group, next));
@@ -138,11 +140,14 @@ internal sealed class SurvivalJob
 
     public string NameCause(int cause) => $"{Outcome.Event.Name}={Outcome.Event.Levels[cause]}";
 
-    private string NameParts(int group, Func<Expression, int, string> name, string ofAll) =>
-        _grouping.Variables.Length == 0
-            ? ofAll
-            : string.Join(
-                ", ", _grouping.Variables.Zip(_grouping.Split(group), (one, level) => name(one.Value, level)));
+    private string NameParts(int group, Func<Expression, int, string> formatLevel, string nameIfUngrouped)
+    {
+        if (_grouping.Variables.Length == 0)
+            return nameIfUngrouped;
+        var levels = _grouping.Split(group);
+        return string.Join(
+            ", ", _grouping.Variables.Zip(levels, (variable, level) => formatLevel(variable.Value, level)));
+    }
 
     /// <summary>The terms that form the groups.</summary>
     public IEnumerable<string> ListTerms() => _grouping.Variables.Select(variable => variable.Name);

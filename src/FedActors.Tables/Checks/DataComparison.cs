@@ -9,8 +9,8 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Tables.Checks;
 
-/// <summary>Both halves of the two sums that compare the hospitals' data. Its shape follows from the job's first sum.
-/// </summary>
+/// <summary>Compares the hospitals' data in two secure sums: the first pools moments, and the second counts the
+/// discrepancies that each hospital finds against them. The vector layouts follow from the job's first sum.</summary>
 internal sealed class DataComparison
 {
     // Nobody reads a longer list.
@@ -20,7 +20,7 @@ internal sealed class DataComparison
     private readonly List<CheckedColumn> _columns;
     private readonly OutcomeRelations _relations;
     private readonly EventTimes? _times;
-    private readonly ConditionalWeakTable<JobPatients, LocalMoments> _own = [];
+    private readonly ConditionalWeakTable<JobPatients, LocalMoments> _localMoments = [];
 
     public DataComparison(Selection selection, CohortCounts totals, int minimumCount)
     {
@@ -38,12 +38,12 @@ internal sealed class DataComparison
     public int Moments => TimesAt + (_times?.Length ?? 0);
 
     /// <summary>The length of <see cref="Flag"/>.</summary>
-    public int Flags => MeasureFlags(_columns.Count);
+    public int Flags => GetFlagsLength(_columns.Count);
 
     // The findings come first, and then those that an officer has checked.
-    private int Places => CountPlaces(_columns.Count);
+    private int FindingFlags => CountFindingFlags(_columns.Count);
 
-    private int VaryingAt => 2 * Places;
+    private int VaryingAt => 2 * FindingFlags;
 
     private int RelationsAt => _columns.Sum(column => column.Length);
 
@@ -61,11 +61,11 @@ internal sealed class DataComparison
         var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
         var relations = Correlation.Length * OutcomeRelations.CountMaxOutcomes(selection) * features;
         return MaxVectorLengths.OfReals(profiles + relations + EventTimes.MeasureMaxLengths(selection))
-            .Join(new MaxVectorLengths(MeasureFlags(columns.Length)));
+            .Join(new MaxVectorLengths(GetFlagsLength(columns.Length)));
     }
 
     /// <summary>One hospital's moments.</summary>
-    public double[] Sum(JobPatients patients) => _own.GetValue(patients, Measure).Numbers;
+    public double[] Sum(JobPatients patients) => _localMoments.GetValue(patients, ComputeLocalMoments).Numbers;
 
     /// <summary>Compares one hospital with the others, and tells it the details.</summary>
     /// <param name="moments">The total of <see cref="Sum"/>.</param>
@@ -74,23 +74,24 @@ internal sealed class DataComparison
     public double[] Flag(JobPatients patients, double[] moments)
     {
         var counts = new CohortCounts(_selection, _selection.CountPatients(patients));
-        var chance = new SignificanceLevel((double)Totals.Hospitals * _columns.Count);
-        var measured = _own.GetValue(patients, Measure);
-        var data = new LocalData(_selection.Apply(patients), measured.Sample, counts, Totals, chance);
+        var significance = new SignificanceLevel((double)Totals.Hospitals * _columns.Count);
+        var measured = _localMoments.GetValue(patients, ComputeLocalMoments);
+        var data = new LocalData(_selection.Apply(patients), measured.Sample, counts, Totals, significance);
         List<LocalColumn> columns = [.. _columns.Select((one, k) => one.Inspect(data.Used, measured.Profiles[k]))];
-        double[] others = [.. moments.Zip(measured.Numbers, (all, own) => all - own)];
-        var findings = Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], others, patients.IsChecked);
+        double[] otherHospitals = [.. moments.Zip(measured.Numbers, (all, local) => all - local)];
+        var findings =
+            Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], otherHospitals, patients.IsChecked);
         var flags = new double[Flags];
-        foreach (var (k, place) in ListPlaces().Index())
+        foreach (var (k, flagKey) in ListFlagKeys().Index())
         {
-            var finding = findings.Find(place.Column);
-            if (finding?.Kind != place.Kind)
+            var finding = findings.Find(flagKey.Column);
+            if (finding?.Kind != flagKey.Kind)
                 continue;
-            var own = place.Column is null
+            var localFinding = flagKey.Column is null
                 ? finding.DescribeOutcome(OutcomeColumns.FirstOrDefault(Outcome), Outcome)
-                : finding.DescribeColumn(place.Column, Outcome);
-            patients.OnFinding(own);
-            flags[patients.IsChecked(own) ? Places + k : k] = 1;
+                : finding.DescribeColumn(flagKey.Column, Outcome);
+            patients.OnFinding(localFinding);
+            flags[patients.IsChecked(localFinding) ? FindingFlags + k : k] = 1;
         }
         foreach (var (k, column) in columns.Index())
             flags[VaryingAt + k] = column.Min < column.Most ? 1 : 0;
@@ -102,24 +103,28 @@ internal sealed class DataComparison
     public JobResult Report(JobResult result, double[] flags)
     {
         // Open and checked findings are counted apart. So one hospital's mark cannot silence another's finding.
-        var open = ListRaised(flags[..Places]);
-        var marked = ListRaised(flags[Places..VaryingAt]);
-        var ofHospitals = _columns.Where((_, k) => flags[VaryingAt + k] == 0).Select(column => column.Name)
-            .Where(name => open.Keys.Concat(marked.Keys).Any(place => place.Column == name)).ToList();
-        result = WarnOfExposures(result, ofHospitals);
-        open = open.Where(flag => !flag.Key.Kind.IsOfShares || !ofHospitals.Contains(flag.Key.Column!)).ToDictionary();
-        result = ReportFindings(result, open, areChecked: false);
+        var uncheckedFlags = ListRaised(flags[..FindingFlags]);
+        var checkedFlags = ListRaised(flags[FindingFlags..VaryingAt]);
+        var hospitalLevelColumns = _columns.Where((_, k) => flags[VaryingAt + k] == 0).Select(column => column.Name)
+            .Where(name => uncheckedFlags.Keys.Concat(checkedFlags.Keys).Any(flagKey => flagKey.Column == name))
+            .ToList();
+        result = WarnOfExposures(result, hospitalLevelColumns);
+        uncheckedFlags = uncheckedFlags.Where(
+            flag => !flag.Key.Kind.IsOfShares || !hospitalLevelColumns.Contains(flag.Key.Column!)).ToDictionary();
+        result = ReportFindings(result, uncheckedFlags, areChecked: false);
         result = WarnOfSpellings(result);
-        result = DescribeChecks().Aggregate(result, (soFar, sentence) => soFar.Explain(sentence));
-        return ReportFindings(result, marked, areChecked: true);
+        foreach (var sentence in DescribeChecks())
+            result = result.Explain(sentence);
+        return ReportFindings(result, checkedFlags, areChecked: true);
     }
 
-    private static int CountPlaces(int columns) =>
+    private static int CountFindingFlags(int columns) =>
         columns * DataDiscrepancy.OfColumns.Count + DataDiscrepancy.OfOutcome.Count;
 
-    private static int MeasureFlags(int columns) => 2 * CountPlaces(columns) + columns;
+    private static int GetFlagsLength(int columns) => 2 * CountFindingFlags(columns) + columns;
 
-    // A column that varies within no hospital has other shares at each one by nature. No officer's mark changes that.
+    // Warns of columns that are constant within each hospital. Their proportions necessarily differ between hospitals,
+    // so an officer's review cannot dismiss this warning.
     private static JobResult WarnOfExposures(JobResult result, List<string> columns) => columns.Count == 0
         ? result
         : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}. So the "
@@ -127,10 +132,12 @@ internal sealed class DataComparison
 
     private static string Quote(IEnumerable<string> columns) => TruncatedList.Quote(columns, MaxNamed);
 
-    private IEnumerable<Place> ListPlaces() => DataDiscrepancy.OfOutcome.Select(kind => new Place(Column: null, kind))
-        .Concat(_columns.SelectMany(column => DataDiscrepancy.OfColumns.Select(kind => new Place(column.Name, kind))));
+    private IEnumerable<FlagKey> ListFlagKeys() =>
+        DataDiscrepancy.OfOutcome.Select(kind => new FlagKey(Column: null, kind))
+        .Concat(
+            _columns.SelectMany(column => DataDiscrepancy.OfColumns.Select(kind => new FlagKey(column.Name, kind))));
 
-    private LocalMoments Measure(JobPatients patients)
+    private LocalMoments ComputeLocalMoments(JobPatients patients)
     {
         var used = _selection.Apply(patients);
         var sample = new PatientSample(used);
@@ -141,36 +148,40 @@ internal sealed class DataComparison
     }
 
     private Findings Compare(
-        LocalData data, List<LocalColumn> columns, double[] ownRelations, double[] others,
+        LocalData data, List<LocalColumn> columns, double[] localRelations, double[] otherHospitals,
         Func<LocalFinding, bool> isChecked)
     {
-        var relations = others[RelationsAt..TimesAt];
-        var times = others[TimesAt..];
-        var ofColumns = CompareColumns(data, columns, others, _times?.Explain(data, times) ?? ((_, _) => false));
+        var relations = otherHospitals[RelationsAt..TimesAt];
+        var times = otherHospitals[TimesAt..];
+        var columnFindings =
+            CompareColumns(data, columns, otherHospitals, _times?.Explain(data, times) ?? ((_, _) => false));
         // A doubtful column takes no part in the check of the outcome. One that an officer has checked does.
-        var doubtful = ofColumns.Where(one => !isChecked(one.Value.DescribeColumn(one.Key, Outcome))).ToDictionary();
-        var ofOutcome = _times?.Compare(data, times, doubtful)
+        var doubtful = columnFindings.Where(one => !isChecked(one.Value.DescribeColumn(one.Key, Outcome)))
+            .ToDictionary();
+        var outcomeFinding = _times?.Compare(data, times, doubtful)
             ?? _relations.CompareOutcome(data, relations, doubtful.Keys.ToHashSet());
-        // The state part that is written by the outcome explains its shares.
-        foreach (var column in OutcomeColumns.Where(_ => ofOutcome is not null))
+        // A finding about the outcome already explains unusual proportions in the outcome's columns.
+        foreach (var column in OutcomeColumns.Where(_ => outcomeFinding is not null))
         {
-            var kind = ofColumns.GetValueOrDefault(column)?.Kind;
+            var kind = columnFindings.GetValueOrDefault(column)?.Kind;
             if (kind == DataDiscrepancy.Mirrored || kind == DataDiscrepancy.Shares)
-                ofColumns.Remove(column);
+                columnFindings.Remove(column);
         }
-        foreach (var (column, finding) in _relations.CompareColumns(ownRelations, relations, data.Chance))
-            ofColumns.TryAdd(column, finding);
-        return new Findings(ofColumns, ofOutcome);
+        foreach (var (column, finding) in _relations.CompareColumns(localRelations, relations, data.Chance))
+            columnFindings.TryAdd(column, finding);
+        return new Findings(columnFindings, outcomeFinding);
     }
 
     private Dictionary<string, DataFinding> CompareColumns(
-        LocalData data, List<LocalColumn> columns, double[] others, Func<string, DataDiscrepancy, bool> isExplained)
+        LocalData data, List<LocalColumn> columns, double[] otherHospitals,
+        Func<string, DataDiscrepancy, bool> isExplained)
     {
         var findings = new Dictionary<string, DataFinding>();
         var at = 0;
-        foreach (var (column, own, values) in _columns.Zip(data.Counts.ListWatched(), columns))
+        foreach (var (column, local, values) in _columns.Zip(data.Counts.ListWatched(), columns))
         {
-            var found = column.Compare(data, own, values, others[at..(at + column.Length)]).OfType<DataFinding>();
+            var found = column.Compare(data, local, values, otherHospitals[at..(at + column.Length)])
+                .OfType<DataFinding>();
             if (found.FirstOrDefault(one => !isExplained(column.Name, one.Kind)) is { } finding)
                 findings.Add(column.Name, finding);
             at += column.Length;
@@ -178,35 +189,37 @@ internal sealed class DataComparison
         return findings;
     }
 
-    private Dictionary<Place, double> ListRaised(double[] flags) =>
-        ListPlaces().Zip(flags).Where(flag => flag.Second > 0).ToDictionary();
+    private Dictionary<FlagKey, double> ListRaised(double[] flags) =>
+        ListFlagKeys().Zip(flags).Where(flag => flag.Second > 0).ToDictionary();
 
-    private JobResult ReportFindings(JobResult result, Dictionary<Place, double> raised, bool areChecked)
+    private JobResult ReportFindings(JobResult result, Dictionary<FlagKey, double> raised, bool areChecked)
     {
-        var groups = raised.Keys.Where(place => !raised.Keys.Any(other => IsEcho(place, other)))
-            .GroupBy(place => (place.Kind, Hospitals: place.Kind == DataDiscrepancy.Shares ? 0 : raised[place]));
-        foreach (var same in groups)
+        var groups = raised.Keys.Where(flagKey => !raised.Keys.Any(other => IsConsequenceOf(flagKey, other)))
+            .GroupBy(
+                flagKey => (flagKey.Kind, Hospitals: flagKey.Kind == DataDiscrepancy.Shares ? 0 : raised[flagKey]));
+        foreach (var group in groups)
         {
-            var names = same.Select(place => place.Column).OfType<string>().ToList();
+            var names = group.Select(flagKey => flagKey.Column).OfType<string>().ToList();
             var subject = names.Count switch
             {
                 0 => DataDiscrepancy.NameOutcome(Outcome),
                 1 => Quote(names),
                 _ => $"each of {Quote(names)}",
             };
-            result = same.Key.Kind.Report(result, same.Key.Hospitals, subject, Outcome, areChecked, names);
+            result = group.Key.Kind.Report(result, group.Key.Hospitals, subject, Outcome, areChecked, names);
         }
         return result;
     }
 
-    // Sound hospitals notice unlike shares too. So this kind counts only if no hospital has found its cause.
-    private bool IsEcho(Place place, Place cause)
+    // Hospitals with correct data also see different proportions when another hospital's data is wrong. So such a
+    // finding is reported only if no hospital has found its cause.
+    private bool IsConsequenceOf(FlagKey flagKey, FlagKey cause)
     {
-        if (place.Kind != DataDiscrepancy.Shares || cause.Kind == DataDiscrepancy.Shares)
+        if (flagKey.Kind != DataDiscrepancy.Shares || cause.Kind == DataDiscrepancy.Shares)
             return false;
         if (cause.Column is null)
-            return OutcomeColumns.Contains(place.Column);
-        return cause.Column == place.Column && cause.Kind.Number == CheckFaults.HospitalDiffers;
+            return OutcomeColumns.Contains(flagKey.Column);
+        return cause.Column == flagKey.Column && cause.Kind.Number == CheckFaults.HospitalDiffers;
     }
 
     private IEnumerable<string> DescribeChecks()
@@ -219,8 +232,9 @@ internal sealed class DataComparison
         var relations = _relations.Length > 0 ? ", and their relation to the outcome," : "";
         yield return $"Each hospital compared its columns{relations} with those of the other hospitals. These checks "
             + "changed no number.";
-        if (_columns.Where(column => column.LacksMoments).Select(column => column.Name).ToList() is [_, ..] closed)
-            yield return $"The checks of units and of the relation to an outcome did not run for {Quote(closed)}. "
+        if (_columns.Where(column => column.LacksMoments).Select(column => column.Name)
+            .ToList() is [_, ..] skippedColumns)
+            yield return $"The checks of units and of the relation to an outcome did not run for {Quote(skippedColumns)}. "
                 + $"They need {CheckedColumn.EnoughPatients} patients with a value, and no small group.";
         if (_relations.LacksOutcome)
             yield return "The check of the columns' relation to the outcome did not run. It needs an outcome with at "
@@ -246,7 +260,7 @@ internal sealed class DataComparison
     private sealed record LocalMoments(PatientSample Sample, List<NumberProfile?> Profiles, double[] Numbers);
 
     // The meaning of one flag. That of the outcome has no column.
-    private sealed record Place(string? Column, DataDiscrepancy Kind);
+    private sealed record FlagKey(string? Column, DataDiscrepancy Kind);
 
     private sealed record Findings(Dictionary<string, DataFinding> OfColumns, DataFinding? OfOutcome)
     {

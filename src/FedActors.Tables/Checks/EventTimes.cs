@@ -17,8 +17,8 @@ namespace FedActors.Tables.Checks;
 /// number of her cause.</summary>
 internal sealed class EventTimes
 {
-    /// <summary>An ending needs so many patients. The moments of fewer would tell much about them, and little else.
-    /// </summary>
+    /// <summary>The minimum number of patients for each ending. The moments of fewer patients would reveal much about
+    /// them, and be of little use.</summary>
     public const int EnoughPatients = 10;
 
     // More causes count as one.
@@ -27,11 +27,11 @@ internal sealed class EventTimes
     // Sound hospitals with other patients seldom differ by this factor in their early events.
     private const double MinHazardRatio = 2.5;
 
-    // A swap must leave at most this part of the misfit.
-    private const double Remnant = 1.0 / 3;
+    // A swap of two endings is suspected only if it reduces the mismatch to this fraction.
+    private const double MaxMismatchFraction = 1.0 / 3;
 
     // Mean times that differ by the first factor can change the shares, and by the second one the order of the endings.
-    private const double ChangesShares = 1.25, ChangesOrder = 1.5;
+    private const double RatioAffectingProportions = 1.25, RatioAffectingOrder = 1.5;
 
     private readonly Selection _selection;
     private readonly Expression _ending;
@@ -54,89 +54,94 @@ internal sealed class EventTimes
     /// <summary>Null if the outcome has no time, or if too few patients have the event or are censored.</summary>
     public static EventTimes? Plan(Selection selection, CohortCounts totals, int minimum)
     {
-        if (selection is not { Time: not null, Event: { } happened })
+        if (selection is not { Time: not null, Event: { } eventIndicator })
             return null;
-        var small = new SmallCounts(Math.Max(EnoughPatients, minimum));
+        var smallCounts = new SmallCounts(Math.Max(EnoughPatients, minimum));
         if (selection.Causes is { Value.Levels.Length: <= MaxEndings } causes
-            && !totals.Read(causes).Any(small.IsSmall))
+            && !totals.Read(causes).Any(smallCounts.IsSmall))
             return new EventTimes(selection, causes.Value, causes.Value.Levels.Length);
-        var hasBothEndings = Math.Min(totals.WithEvent, totals.Used - totals.WithEvent) >= small.Minimum;
-        return hasBothEndings ? new EventTimes(selection, happened, endings: 2) : null;
+        var hasBothEndings = Math.Min(totals.WithEvent, totals.Used - totals.WithEvent) >= smallCounts.Minimum;
+        return hasBothEndings ? new EventTimes(selection, eventIndicator, endings: 2) : null;
     }
 
     /// <summary>One hospital's part of the sum.</summary>
     public double[] Sum(PatientRecords used) => FollowUp.Add(ListPatients(used), _endings).ToNumbers();
 
     /// <summary>Null unless this hospital's events seem to be its censored times, or another cause.</summary>
-    /// <param name="ofOthers">The total of <see cref="Sum"/>, without this hospital's part.</param>
+    /// <param name="otherTotals">The total of <see cref="Sum"/>, without this hospital's part.</param>
     /// <param name="findings">Those of the hospital's columns.</param>
-    public DataFinding? Compare(LocalData data, double[] ofOthers, IReadOnlyDictionary<string, DataFinding> findings)
+    public DataFinding? Compare(LocalData data, double[] otherTotals, IReadOnlyDictionary<string, DataFinding> findings)
     {
         // With another unit of time, the others' hazard predicts nothing here.
         if (ListTimeColumns().Any(column => findings.GetValueOrDefault(column)?.Kind == DataDiscrepancy.Far))
             return null;
-        var own = FollowUp.Add(ListPatients(data.Used), _endings);
-        var others = FollowUp.Read(ofOthers);
+        var local = FollowUp.Add(ListPatients(data.Used), _endings);
+        var others = FollowUp.Read(otherTotals);
         foreach (var cause in ListCauses(others))
         {
-            var early = own.CountEarly(others, cause, ending: cause);
-            var rivals = Enumerable.Range(0, _endings).Select(ending => own.CountEarly(others, cause, ending));
-            var hasBetterFit = rivals.Any(rival => rival.Mismatch < Remnant * early.Mismatch);
-            if (IsLarge(early) && early.IsReal(data.Chance) && hasBetterFit)
+            var early = local.CountEarly(others, cause, ending: cause);
+            var alternatives = Enumerable.Range(0, _endings).Select(ending => local.CountEarly(others, cause, ending));
+            var hasBetterFit = alternatives.Any(rival => rival.Mismatch < MaxMismatchFraction * early.Mismatch);
+            if (IsLargeMismatch(early) && early.IsReal(data.Chance) && hasBetterFit)
                 return new DataFinding(
                     DataDiscrepancy.Timing, "Up to the other hospitals' median time of an event, there "
-                    + $"are about {Write(early.Observed)} events here. "
-                    + $"The others' hazard predicts {Write(early.Expected)}.");
+                    + $"are about {FormatCount(early.Observed)} events here. "
+                    + $"The others' hazard predicts {FormatCount(early.Expected)}.");
         }
-        var isReversed = own.Order.IsReal(data.Chance) && own.Order.Value * others.Order.Value < 0;
-        if (!isReversed || HasOtherLength(own, others, ChangesOrder)
-            || !own.Order.Contradicts(others.Order, data.Chance))
+        var isReversed = local.Order.IsReal(data.Chance) && local.Order.Value * others.Order.Value < 0;
+        if (!isReversed || HasDifferentFollowUp(local, others, RatioAffectingOrder)
+            || !local.Order.Contradicts(others.Order, data.Chance))
             return null;
         return new DataFinding(DataDiscrepancy.Timing,
-            $"The correlation of event and time is {own.Order} here, and {others.Order} at the other hospitals.");
+            $"The correlation of event and time is {local.Order} here, and {others.Order} at the other hospitals.");
     }
 
     /// <summary>Gives a test of whether this hospital's follow-up explains a finding in a column.</summary>
     /// <inheritdoc cref="Compare" path="/param[@name='ofOthers']"/>
-    public Func<string, DataDiscrepancy, bool> Explain(LocalData data, double[] ofOthers)
+    public Func<string, DataDiscrepancy, bool> Explain(LocalData data, double[] otherTotals)
     {
         var patients = ListPatients(data.Used);
-        var own = FollowUp.Add(patients, _endings);
-        var others = FollowUp.Read(ofOthers);
+        var local = FollowUp.Add(patients, _endings);
+        var others = FollowUp.Read(otherTotals);
         var causes = ListCauses(others);
-        var hasSameHazard = causes.Count > 0 && !causes.Exists(cause => IsLarge(own.CountEarly(others, cause, cause)));
-        var hasOtherLength = HasOtherLength(own, others, ChangesShares);
-        var eventsFollowLength = own.MeanTime < others.MeanTime == own.EventShare < others.EventShare;
+        var hasSameHazard = causes.Count > 0
+            && !causes.Exists(cause => IsLargeMismatch(local.CountEarly(others, cause, cause)));
+        var hasDifferentFollowUp = HasDifferentFollowUp(local, others, RatioAffectingProportions);
+        var hasShorterFollowUp = local.MeanTime < others.MeanTime;
+        var hasFewerEvents = local.EventShare < others.EventShare;
+        var eventsFollowLength = hasShorterFollowUp == hasFewerEvents;
         return (column, kind) =>
         {
             if (kind == DataDiscrepancy.Heap && ListTimeColumns().Contains(column))
-                return EndsAtOneTime(patients);
+                return HasAdministrativeCensoring(patients);
             if (!hasSameHazard || kind == DataDiscrepancy.Empty || kind == DataDiscrepancy.Outliers)
                 return false;
             if (!ListTimeColumns().Contains(column))
-                return hasOtherLength && eventsFollowLength && ListEventColumns().Contains(column);
+                return hasDifferentFollowUp && eventsFollowLength && ListEventColumns().Contains(column);
             // A hospital without a heap notices that of a fixed end of follow-up at another one.
-            return hasOtherLength || kind == DataDiscrepancy.Shares;
+            return hasDifferentFollowUp || kind == DataDiscrepancy.Shares;
         };
     }
 
-    private static string Write(double events) =>
+    private static string FormatCount(double events) =>
         NumberText.Of(NumberText.Round(Math.Round(events), DataFinding.Digits));
 
-    private static bool IsLarge(EarlyEvents early) => early.Mismatch > Math.Log(MinHazardRatio);
+    private static bool IsLargeMismatch(EarlyEvents early) => early.Mismatch > Math.Log(MinHazardRatio);
 
-    private static bool HasOtherLength(FollowUp own, FollowUp others, double factor) =>
-        Math.Abs(Math.Log(own.MeanTime / others.MeanTime)) > Math.Log(factor);
+    private static bool HasDifferentFollowUp(FollowUp local, FollowUp others, double factor) =>
+        Math.Abs(Math.Log(local.MeanTime / others.MeanTime)) > Math.Log(factor);
 
-    // The heap of a hospital that stops its follow-up at a fixed time is its last time, and has almost no event.
-    private static bool EndsAtOneTime(List<FollowedPatient> patients)
+    // Whether the most frequent time is the last time and has almost no events, as when follow-up ends at a fixed time.
+    private static bool HasAdministrativeCensoring(List<FollowedPatient> patients)
     {
-        var heap = patients.GroupBy(patient => patient.Time).MaxBy(same => same.Count())!;
-        var events = heap.Count(patient => patient.Ending > 0);
+        var modalGroup = patients.GroupBy(patient => patient.Time).MaxBy(same => same.Count())!;
+        var events = modalGroup.Count(patient => patient.Ending > 0);
         // A code for a missing time, such as 9999, lies far beyond the other times.
-        var before = patients.Select(patient => patient.Time).Where(time => time < heap.Key).DefaultIfEmpty(heap.Key);
-        var isLast = heap.Key == patients.Max(patient => patient.Time) && heap.Key <= 2 * before.Max();
-        return isLast && 20 * events < heap.Count();
+        var earlierTimes = patients.Select(patient => patient.Time).Where(time => time < modalGroup.Key)
+            .DefaultIfEmpty(modalGroup.Key);
+        var isLast = modalGroup.Key == patients.Max(patient => patient.Time)
+            && modalGroup.Key <= 2 * earlierTimes.Max();
+        return isLast && 20 * events < modalGroup.Count();
     }
 
     private List<int> ListCauses(FollowUp others) =>

@@ -15,14 +15,15 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Tables.Designs;
 
-/// <summary>Decides what a job with differential privacy leaves open, without a look at any patient.</summary>
+/// <summary>Derives the scaling and the clipping norm of a job with differential privacy from the dictionary alone,
+/// without reading any data.</summary>
 public static class DataIndependentDefaults
 {
     /// <summary>The largest absolute value of a scaled number.</summary>
     public const double Reach = 1.5;
 
     // 0 has no logarithm and no inverse. A range that includes it then begins at this share of its maximum.
-    private const double MinShare = 1e-3;
+    private const double MinPositiveFraction = 1e-3;
 
     private const int PointsOfSpline = 64;
 
@@ -35,7 +36,7 @@ public static class DataIndependentDefaults
         var ranges = variables.ToLookup(variable => variable.Name, variable => variable.Value.Range);
         var features = design.Matrix.Design.Columns.Select(column => column.IsIndicator
             ? new Feature(column.Name)
-            : Fit(column.Name, column.Factors.Select(FindRange).Aggregate(Multiply), centre: null));
+            : ScaleToRange(column.Name, column.Factors.Select(FindRange).Aggregate(Multiply), centre: null));
         return design with { Features = [.. features], Target = Scale(design.Target, dictionary) };
 
         ValueRange FindRange(DesignFactor factor)
@@ -44,7 +45,7 @@ public static class DataIndependentDefaults
                 return ValueRange.YesOrNo;
             var range = ranges[factor.Variable.Name].First();
             if (factor.Variable.Spline is { } spline)
-                return Follow(spline, factor.Index, range);
+                return GetSplineRange(spline, factor.Index, range);
             return range.IsBounded ? range : FindPositiveRange(design, factor.Variable);
         }
     }
@@ -53,20 +54,22 @@ public static class DataIndependentDefaults
     public static ModelDesign MarkDeclaredMissing(ModelDesign design, DataDictionary dictionary)
     {
         var variables = design.Bind(dictionary).Variables;
-        var expectingGaps = variables.Where(one => design.FillsMissing && !one.Value.Column!.Missing.IsEmpty);
-        return design with { Marked = [.. expectingGaps.Select(variable => variable.Name)] };
+        var withMissingCodes = variables.Where(one => design.FillsMissing && !one.Value.Column!.Missing.IsEmpty);
+        return design with { Marked = [.. withMissingCodes.Select(variable => variable.Name)] };
     }
 
     /// <summary>The largest squared length of a row's features. All indicators of one term have at most one 1.
     /// </summary>
     public static double BoundSquaredLength(ModelDesign scaled)
     {
-        var asked = scaled.Matrix.Asked.Terms.ToHashSet();
-        var terms = scaled.Matrix.Design.Columns.GroupBy(column => column.Term!).Where(one => asked.Contains(one.Key));
+        var requestedTerms = scaled.Matrix.Asked.Terms.ToHashSet();
+        var terms = scaled.Matrix.Design.Columns.GroupBy(column => column.Term!)
+            .Where(one => requestedTerms.Contains(one.Key));
         return Math.Max(1, terms.Sum(columns => columns.First().IsIndicator ? 1 : Reach * Reach * columns.Count()));
     }
 
-    /// <summary>The clip that shortens no gradient of a single row.</summary>
+    /// <summary>The smallest clipping norm, rounded up to a tenth, that leaves every single row's gradient
+    /// unchanged.</summary>
     public static double ChooseClip(ModelDesign scaled)
     {
         // The errors of all classes together have a squared length of at most 2. The intercept adds 1.
@@ -81,11 +84,11 @@ public static class DataIndependentDefaults
         var value = Expression.Read(dictionary.Find(target.Column)!);
         if (value.IsYesOrNo)
             return target with { Centre = target.Centre ?? 0, Scale = 1 };
-        var (_, centre, scale) = Fit(target.Column, value.Range, target.Centre);
+        var (_, centre, scale) = ScaleToRange(target.Column, value.Range, target.Centre);
         return target with { Centre = centre, Scale = scale };
     }
 
-    private static Feature Fit(string name, ValueRange range, double? centre)
+    private static Feature ScaleToRange(string name, ValueRange range, double? centre)
     {
         if (!range.IsBounded)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
@@ -100,7 +103,7 @@ public static class DataIndependentDefaults
     private static ValueRange Multiply(ValueRange one, ValueRange other) =>
         ValueRange.Follow(factors => factors[0] * factors[1], one, other);
 
-    private static ValueRange Follow(NaturalSpline spline, int column, ValueRange input)
+    private static ValueRange GetSplineRange(NaturalSpline spline, int column, ValueRange input)
     {
         var values = Enumerable.Range(0, PointsOfSpline + 1)
             .Select(k => spline.Evaluate(input.Low + input.Width * k / PointsOfSpline)[column]).ToList();
@@ -111,7 +114,7 @@ public static class DataIndependentDefaults
     {
         var columns = design.Columns.Select(column => number.Value.Columns.Contains(column.Name)
             && column is { Minimum: <= 0, Maximum: > 0 and var max }
-            ? column with { Minimum = MinShare * max }
+            ? column with { Minimum = MinPositiveFraction * max }
             : column);
         var positive = (design with { Columns = [.. columns] }).Matrix.Asked;
         return positive.Variables.First(variable => variable.Name == number.Name).Value.Range;

@@ -32,7 +32,7 @@ public sealed record ModelDesign(TargetPlan Target)
     /// <summary>The <see cref="Formulas.Formula.Key"/> of the formula that adds the <see cref="Inputs"/>.</summary>
     public const string InputsKey = "inputs";
 
-    // Every hospital asks in every round. A field would survive a copy by 'with'.
+    // Caches the matrix, which every hospital needs in every round. A field would go stale in a copy made by 'with'.
     private static readonly ConditionalWeakTable<ModelDesign, DesignMatrix> Matrices = [];
 
     /// <summary>No terms and no target.</summary>
@@ -60,7 +60,7 @@ public sealed record ModelDesign(TargetPlan Target)
     /// <summary>A category that is not here has all its declared levels.</summary>
     public ImmutableArray<CategoryLevels> Categories { get; init; } = [];
 
-    /// <summary>The inputs that have a further term <c>is.na()</c>.</summary>
+    /// <summary>The inputs that have a missing-value indicator, <c>is.na()</c>.</summary>
     public ImmutableArray<string> Marked { get; init; } = [];
 
     /// <summary>Whether no sum may add or remove a term, because a network has been built for them.</summary>
@@ -69,11 +69,12 @@ public sealed record ModelDesign(TargetPlan Target)
     /// <summary>One for each column of the design matrix. Empty until they are decided, and for a script.</summary>
     public ImmutableArray<Feature> Features { get; init; } = [];
 
-    /// <summary>Whether no sum must decide anything more.</summary>
+    /// <summary>Whether the features and the target are fully determined, so that no preparatory sum is
+    /// needed.</summary>
     [JsonIgnore]
     public bool IsDecided => !Features.IsEmpty && Target.IsDecided;
 
-    /// <summary>Whether a row stays if it lacks an input.</summary>
+    /// <summary>Whether missing inputs are imputed. Otherwise rows with a missing input are excluded.</summary>
     [JsonIgnore]
     public bool FillsMissing => Formula is null;
 
@@ -109,8 +110,8 @@ public sealed record ModelDesign(TargetPlan Target)
     /// <inheritdoc cref="Bind" path="/exception"/>
     public ModelDesign Declare(DataDictionary dictionary)
     {
-        var asked = (this with { LeftOut = [] }).Bind(dictionary);
-        var names = FillsMissing ? [.. Inputs] : asked.ListNames().ToList();
+        var requestedFormula = (this with { LeftOut = [] }).Bind(dictionary);
+        var names = FillsMissing ? [.. Inputs] : requestedFormula.ListNames().ToList();
         var variables = new List<NamedExpression>();
         // A variable can only use earlier ones.
         foreach (var variable in dictionary.Entries.OfType<DerivedColumn>().Reverse())
@@ -130,29 +131,30 @@ public sealed record ModelDesign(TargetPlan Target)
 
     /// <summary>The design with only the terms and levels of a fit.</summary>
     /// <param name="fitted">The formula of <see cref="Bind"/> after its changes.</param>
-    /// <param name="levelsOf">The levels of a category that patients have.</param>
-    public ModelDesign Restrict(Formula fitted, Func<Variable, ImmutableArray<int>> levelsOf)
+    /// <param name="getLevels">The levels of a category that patients have.</param>
+    public ModelDesign Restrict(Formula fitted, Func<Variable, ImmutableArray<int>> getLevels)
     {
         var dictionary = fitted.Binder.Dictionary;
-        var kept = fitted.Terms.Select(term => term.Name).ToHashSet();
+        var keptTerms = fitted.Terms.Select(term => term.Name).ToHashSet();
         var restricted = this with
         {
-            Inputs = Inputs.RemoveAll(input => !kept.Contains(Syntax.QuoteName(input))),
-            LeftOut = FillsMissing ? [] : [.. Bind(dictionary).Terms.Select(term => term.Name).Except(kept)],
-            Categories = [.. ListCategories(fitted, levelsOf)],
+            Inputs = Inputs.RemoveAll(input => !keptTerms.Contains(Syntax.QuoteName(input))),
+            LeftOut = FillsMissing ? [] : [.. Bind(dictionary).Terms.Select(term => term.Name).Except(keptTerms)],
+            Categories = [.. ListCategories(fitted, getLevels)],
         };
         return restricted.Declare(dictionary);
     }
 
-    /// <summary>As <see cref="Restrict"/>, for a decided design. It keeps the place of each weight.</summary>
+    /// <summary>As <see cref="Restrict"/>, for a decided design. It keeps the index of each weight.</summary>
     /// <param name="fitted">The formula of the <see cref="Matrix"/> after its changes.</param>
     public ModelDesign LeaveOutSmallGroups(Formula fitted)
     {
-        var kept = fitted.Terms.Select(term => term.Name).ToHashSet();
+        var keptTerms = fitted.Terms.Select(term => term.Name).ToHashSet();
         var features = Features.Zip(Matrix.Design.Columns, (feature, column) =>
-            kept.Contains(column.Term!.Name) ? feature : feature with { IsLeftOut = true, Share = null });
-        var selecting = ListCategories(fitted, Matrix.ListLevels).Where(one => !one.Small.IsEmpty);
-        return this with { Features = [.. features], Categories = [.. selecting.UnionBy(Categories, one => one.Name)] };
+            keptTerms.Contains(column.Term!.Name) ? feature : feature with { IsLeftOut = true, Share = null });
+        var withSmallLevels = ListCategories(fitted, Matrix.ListLevels).Where(one => !one.Small.IsEmpty);
+        return this
+            with { Features = [.. features], Categories = [.. withSmallLevels.UnionBy(Categories, one => one.Name)] };
     }
 
     /// <summary>A decided design whose features are the columns of the design matrix, as they are.</summary>
@@ -177,33 +179,35 @@ public sealed record ModelDesign(TargetPlan Target)
         Target = Target with { Centre = null, Scale = null, Share = null },
     };
 
-    /// <summary>Whether sums could have decided this design for a job that asked for <paramref name="open"/>. Sums
-    /// choose centres and scales, and leave out terms and levels. They add nothing.</summary>
-    public bool Completes(ModelDesign open)
+    /// <summary>Whether this design could have resulted from the <paramref name="requested"/> design. The job's first
+    /// sums choose centres and scales, and remove terms and levels, but never add any.</summary>
+    public bool Completes(ModelDesign requested)
     {
-        var asked = open.Target;
-        var hasTarget = Target.Columns.SequenceEqual(asked.Columns) && Target.Kind == asked.Kind
-            && !Target.Classes.Except(asked.Classes).Any()
-            && (Target.Centre, Target.Scale) == (asked.Centre ?? Target.Centre, asked.Scale ?? Target.Scale);
-        var hasTerms = Formula == open.Formula && !Inputs.Except(open.Inputs).Any()
-            && !Variables.Except(open.Variables).Any();
-        var declared = open.Columns.ToLookup(column => column.Name);
-        return hasTarget && hasTerms && Columns.All(own => declared[own.Name].Any(other => Follows(own, other)));
+        var requestedTarget = requested.Target;
+        var hasTarget = Target.Columns.SequenceEqual(requestedTarget.Columns) && Target.Kind == requestedTarget.Kind
+            && !Target.Classes.Except(requestedTarget.Classes).Any()
+            && (Target.Centre, Target.Scale) == (requestedTarget.Centre ?? Target.Centre, requestedTarget.Scale
+                ?? Target.Scale);
+        var hasTerms = Formula == requested.Formula && !Inputs.Except(requested.Inputs).Any()
+            && !Variables.Except(requested.Variables).Any();
+        var declared = requested.Columns.ToLookup(column => column.Name);
+        return hasTarget && hasTerms
+            && Columns.All(column => declared[column.Name].Any(other => Follows(column, other)));
     }
 
     /// <summary>Whether one of the <see cref="Columns"/> has the type of a declaration, and no further value.</summary>
-    public bool Follows(DeclaredColumn own, DeclaredColumn declared) =>
-        own.Type == declared.Type && !ListValues(own).Except(declared.Values).Any();
+    public bool Follows(DeclaredColumn column, DeclaredColumn declared) =>
+        column.Type == declared.Type && !ListValues(column).Except(declared.Values).Any();
 
     /// <summary>Compares all values. The equality of records would compare their lists by reference.</summary>
     public bool IsSameAs(ModelDesign other) =>
         ReferenceEquals(this, other) || JsonSerializer.Serialize(this) == JsonSerializer.Serialize(other);
 
     private static IEnumerable<CategoryLevels> ListCategories(
-        Formula fitted, Func<Variable, ImmutableArray<int>> levelsOf) =>
+        Formula fitted, Func<Variable, ImmutableArray<int>> getLevels) =>
         fitted.Variables.Where(one => one.Value.Kind == ValueKind.Category).Select(one => new CategoryLevels(one.Name)
         {
-            Levels = [.. levelsOf(one).Select(level => one.Value.Levels[level])],
+            Levels = [.. getLevels(one).Select(level => one.Value.Levels[level])],
             Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, one.Name)],
         });
 }

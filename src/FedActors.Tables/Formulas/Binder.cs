@@ -38,8 +38,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             IsOwn = true,
         };
 
-    // Each sign, and the sign that means the same if the two sides change places.
-    private static readonly Dictionary<string, string> Mirrored = new()
+    // Maps each comparison operator to its equivalent with swapped operands.
+    private static readonly Dictionary<string, string> MirroredOperators = new()
     {
         ["=="] = "==",
         ["!="] = "!=",
@@ -49,8 +49,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         [">="] = "<=",
     };
 
-    // Some calls look at an argument twice. Nested, they would double the work with each level.
-    private readonly ConcurrentDictionary<Syntax, Expression> _bound = new(ReferenceEqualityComparer.Instance);
+    // Some functions bind an argument twice. Without this cache, the work would double with each level of nesting.
+    private readonly ConcurrentDictionary<Syntax, Expression> _cache = new(ReferenceEqualityComparer.Instance);
 
     public ExpressionSource Source => source;
 
@@ -61,18 +61,18 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     public Expression Bind(Syntax syntax)
     {
         ParsingBudget.Check();
-        if (_bound.TryGetValue(syntax, out var known))
-            return known;
+        if (_cache.TryGetValue(syntax, out var cached))
+            return cached;
         var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
         var computes = syntax.IsCall && syntax.Token.Text is not ("(" or "I" or "factor" or "as.factor" or "relevel");
-        return _bound[syntax] = expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
+        return _cache[syntax] = expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
     }
 
     /// <summary>An expression or a spline.</summary>
     public Variable BindTerm(Syntax syntax)
     {
-        if (syntax.IsName && dictionary.Find(syntax.Token.Text) is DerivedColumn { Spline: { } known } named)
-            return new Variable(named.Value with { Name = $"{syntax}", IsOwn = false }, known);
+        if (syntax.IsName && dictionary.Find(syntax.Token.Text) is DerivedColumn { Spline: { } namedSpline } named)
+            return new Variable(named.Value with { Name = $"{syntax}", IsOwn = false }, namedSpline);
         if (!syntax.Calls("ns"))
             return new Variable(Bind(syntax));
         var (input, spline) = BindSpline(syntax);
@@ -91,7 +91,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     public static string ReadText(Syntax value) => value.IsCall ? $"{value}" : value.Token.Text;
 
     /// <summary>The sign of a comparison whose sides change places.</summary>
-    public static string Mirror(string sign) => Mirrored[sign];
+    public static string Mirror(string sign) => MirroredOperators[sign];
 
     /// <summary>An expression that arithmetic can use: anything but a category.</summary>
     public Expression BindNumber(Syntax syntax)
@@ -151,8 +151,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     /// <summary>The declarations of the columns that an expression reads. A variable with a step stands for itself.
     /// </summary>
     public IEnumerable<DeclaredColumn> ListDeclared(Expression expression) =>
-        expression.Column is { Step: not null } own
-        ? [own]
+        expression.Column is { Step: not null } declared
+        ? [declared]
         : expression.Columns.Select(column => dictionary.Find(column)!);
 
     // Reads ns(column, knots = c(...), Boundary.knots = c(low, high)).
@@ -165,8 +165,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
             throw source.Refuse(call, "A spline needs a column, knots and Boundary.knots.", Form);
         var column = BindColumn(call.Arguments[0]);
         var knots = ReadKnots(call.Arguments[labels.IndexOf("knots")]);
-        var ends = ReadKnots(call.Arguments[labels.IndexOf("Boundary.knots")]);
-        if (ends is not [var low, var high] || knots[0] <= low || knots[^1] >= high)
+        var boundaryKnots = ReadKnots(call.Arguments[labels.IndexOf("Boundary.knots")]);
+        if (boundaryKnots is not [var low, var high] || knots[0] <= low || knots[^1] >= high)
             throw source.Refuse(call, "The knots must lie between two different Boundary.knots.", Form);
         if (knots.Length > NaturalSpline.MaxKnots || knots.Distinct().Count() < knots.Length)
             throw source.Refuse(call, $"A spline has up to {NaturalSpline.MaxKnots} different knots.", Form);
@@ -217,7 +217,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         "!" => BindCondition(RequireArguments(call, 1)[0]).Test(value => value == 0),
         "&" => BindLogic(call, decisive: 0),
         "|" => BindLogic(call, decisive: 1),
-        var sign when Mirrored.ContainsKey(sign) => BindComparison(call),
+        var sign when MirroredOperators.ContainsKey(sign) => BindComparison(call),
         _ => BindArithmetic(call),
     };
 
@@ -230,8 +230,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         "*" => Compute(call, 2, x => x[0] * x[1]),
         "/" => Compute(call, 2, x => x[0] / x[1]),
         "^" => Compute(call, 2, x => Power(x[0], x[1])),
-        "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), picks: true),
-        "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), picks: true),
+        "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), selectsArgument: true),
+        "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), selectsArgument: true),
         var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
         var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
             "Functions of a row are: I, factor, relevel, cut, is.na, ifelse, pmin, pmax, "
@@ -246,8 +246,9 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         return Math.Pow(number == 0 ? 0 : number, exponent);
     }
 
-    // "picks" says that the result is one of the arguments.
-    private Expression Compute(Syntax call, int arguments, Func<double[], double> function, bool picks = false)
+    // With selectsArgument, the result equals one of the arguments, so it keeps their declared step.
+    private Expression Compute(
+        Syntax call, int arguments, Func<double[], double> function, bool selectsArgument = false)
     {
         var parts = Array.ConvertAll(RequireArguments(call, arguments), part => BindNumber(part).AsOperand());
         var steps = parts.Where(part => part.Outcomes is null).Select(part => part.Step).Distinct().ToList();
@@ -255,12 +256,13 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         {
             HasArithmetic = true,
             Range = ValueRange.Follow(function, Array.ConvertAll(parts, part => part.Range)),
-            Step = picks && steps is [var only] ? only : null,
+            Step = selectsArgument && steps is [var only] ? only : null,
             Outcomes = ListOutcomes(function, parts),
         };
     }
 
-    // Only exact results can name a level on every platform.
+    // Lists all values that the function can return. Null if there are too many, or if any is not exactly a float:
+    // rounded results could give different level names on different platforms.
     private static double[]? ListOutcomes(Func<double[], double> function, Expression[] parts)
     {
         if (Array.Exists(parts, part => part.Outcomes is null))
@@ -283,7 +285,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
     private Expression BindChoice(Syntax call)
     {
         BindCondition(RequireArguments(call, 3)[0]);
-        return Compute(call, 3, Choose, picks: true);
+        return Compute(call, 3, Choose, selectsArgument: true);
     }
 
     private Expression BindSplineColumn(Syntax call)
@@ -297,7 +299,8 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         return value with { Size = value.Size + spline.AllKnots.Length };
     }
 
-    // One side with the decisive value decides, even if the other side is missing.
+    // Three-valued logic: an operand with the decisive value (0 for and, 1 for or) decides, even if the other is
+    // missing.
     private Expression BindLogic(Syntax call, double decisive) => Expression.Combine(ValueKind.Condition, sides =>
     {
         if (sides[0] == decisive || sides[1] == decisive)
@@ -312,7 +315,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         if (!sides[0].IsName && sides[1].IsName)
         {
             Array.Reverse(sides);
-            sign = Mirrored[sign];
+            sign = MirroredOperators[sign];
         }
         var column = BindCompared(sides[0]);
         if (column.Type != ColumnType.Number && sign is not ("==" or "!="))
@@ -372,12 +375,12 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         if (column.Values.Contains(text))
             return column.Values.IndexOf(text);
         var what = $"'{text}' is not a declared value of '{column.Name}'.";
-        if (Homoglyphs.Find(text, column.Values, mayQuote: true) is { } alike)
-            what += $" It looks like one, but has {alike.Describe()}.";
+        if (Homoglyphs.Find(text, column.Values, mayQuote: true) is { } homoglyphs)
+            what += $" It looks like one, but has {homoglyphs.Describe()}.";
         throw source.Refuse(value, what, $"The values are: {string.Join(", ", column.Values)}.");
     }
 
-    /// <summary>1 or 0.</summary>
+    /// <summary>Parses a boolean literal as 1 or 0.</summary>
     public double ReadTruth(Syntax value) => ReadText(value) switch
     {
         "TRUE" or "true" or "1" => 1,
@@ -385,7 +388,7 @@ public sealed class Binder(ExpressionSource source, DataDictionary dictionary)
         var text => throw source.Refuse(value, $"The text needs TRUE or FALSE here, but has '{text}'."),
     };
 
-    /// <summary>A multiple of the column's step.</summary>
+    /// <summary>Parses a cut point, which must be a multiple of the declared step of the column.</summary>
     public double ReadCut(DeclaredColumn column, Syntax value)
     {
         var isNegative = value.Calls("-") && value.Arguments.Length == 1;

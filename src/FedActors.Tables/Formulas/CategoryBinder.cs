@@ -8,32 +8,33 @@ namespace FedActors.Tables.Formulas;
 /// texts.</summary>
 internal sealed class CategoryBinder(Binder binder)
 {
-    private const string CutForm = "Write cut(age, c(0, 60, 80, Inf)). You can add labels = c('a', 'b', 'c'), "
+    private const string CutUsage = "Write cut(age, c(0, 60, 80, Inf)). You can add labels = c('a', 'b', 'c'), "
         + "right = FALSE and include.lowest = TRUE.";
 
-    private const string FactorForm = "Write factor(stage), or factor(stage, levels = c('late', 'early')).";
+    private const string FactorUsage = "Write factor(stage), or factor(stage, levels = c('late', 'early')).";
 
-    private const string RelevelForm = "Write relevel(factor(stage), ref = 'late'), with the value in quotes.";
+    private const string RelevelUsage = "Write relevel(factor(stage), ref = 'late'), with the value in quotes.";
 
     private ExpressionSource Source => binder.Source;
 
-    /// <summary>Whether this is a text, or a choice that can give one.</summary>
+    /// <summary>Whether the syntax is a string literal, or an <c>ifelse</c> that can return a string.</summary>
     public static bool GivesText(Syntax syntax) => ListTexts(syntax).Any();
 
     /// <summary>As in R, an interval includes its upper end, and a value outside all intervals is missing.</summary>
     public Expression BindCut(Syntax call)
     {
-        var arguments = MatchArguments(call, CutForm, "x", "breaks", "labels", "include.lowest", "right");
+        var arguments = MatchArguments(call, CutUsage, "x", "breaks", "labels", "include.lowest", "right");
         if (arguments is not [{ } input, { } list, var labels, var lowest, var right])
-            throw Source.Refuse(call, "cut() needs a column and its breaks.", CutForm);
+            throw Source.Refuse(call, "cut() needs a column and its breaks.", CutUsage);
         var column = binder.BindColumn(input);
         double[] breaks =
             [.. binder.ListItems(list).Select(one => ReadInfinity(one) ?? binder.ReadCut(column, one)).Order()];
         if (breaks.Length is < 3 or > Binder.MaxLevels || breaks.Distinct().Count() < breaks.Length)
             throw Source.Refuse(list, $"cut() needs 3 to {Binder.MaxLevels} different breaks. They cannot follow "
-                + "from the patients.", CutForm);
+                + "from the patients.", CutUsage);
 
-        var intervals = new CutIntervals(breaks, ReadSwitch(right) ?? true, ReadSwitch(lowest) ?? false);
+        var intervals =
+            new CutIntervals(breaks, ParseOptionalBoolean(right) ?? true, ParseOptionalBoolean(lowest) ?? false);
         var levels = labels is null ? intervals.ListNames() : ReadTexts(labels);
         if (levels.Length != breaks.Length - 1)
             throw Source.Refuse(labels!, $"The breaks make {breaks.Length - 1} intervals. Give each one a label.");
@@ -45,18 +46,18 @@ internal sealed class CategoryBinder(Binder binder)
     /// <summary>With <c>levels</c>, the first is the reference, and any other value is missing.</summary>
     public Expression BindFactor(Syntax call)
     {
-        if (MatchArguments(call, FactorForm, "x", "levels") is not [{ } input, var list])
-            throw Source.Refuse(call, "factor() needs a value.", FactorForm);
+        if (MatchArguments(call, FactorUsage, "x", "levels") is not [{ } input, var list])
+            throw Source.Refuse(call, "factor() needs a value.", FactorUsage);
         var category = binder.BindCategory(input with { Label = "" });
         return list is null ? category : Reorder(category, ReadTexts(list), list);
     }
 
-    /// <summary>R would take a number for a place among the levels that patients have. No hospital knows these.
-    /// </summary>
+    /// <summary>Binds <c>relevel</c>. The reference must be a string: R reads a number as an index into the observed
+    /// levels, which no single hospital knows.</summary>
     public Expression BindReference(Syntax call)
     {
-        if (MatchArguments(call, RelevelForm, "x", "ref") is not [{ } input, { Token.Kind: TokenKind.Text } reference])
-            throw Source.Refuse(call, "relevel() needs a category and one of its values.", RelevelForm);
+        if (MatchArguments(call, RelevelUsage, "x", "ref") is not [{ } input, { Token.Kind: TokenKind.Text } reference])
+            throw Source.Refuse(call, "relevel() needs a category and one of its values.", RelevelUsage);
         var category = binder.BindCategory(input.WithoutLabel);
         var first = reference.Token.Text;
         var reordered = Reorder(category, [first, .. category.Levels.Remove(first)], reference);
@@ -77,11 +78,11 @@ internal sealed class CategoryBinder(Binder binder)
         if (levels.Except(category.Levels).FirstOrDefault() is { } unknown)
             throw Source.Refuse(list, $"'{unknown}' is not a value of '{category.Name}'.",
                 $"The values are: {string.Join(", ", category.Levels)}.");
-        double[] places =
+        double[] newIndices =
             [.. category.Levels.Select(level => levels.IndexOf(level) is >= 0 and var k ? k : double.NaN)];
         var ordered = Expression.Combine(
-            ValueKind.Category, level => level[0] >= 0 ? places[(int)level[0]] : level[0], category);
-        var dropsLevel = places.Contains(double.NaN);
+            ValueKind.Category, level => level[0] >= 0 ? newIndices[(int)level[0]] : level[0], category);
+        var dropsLevel = newIndices.Contains(double.NaN);
         return ordered with
         {
             Levels = levels,
@@ -121,21 +122,22 @@ internal sealed class CategoryBinder(Binder binder)
         return Expression.Combine(ValueKind.Category, _ => level);
     }
 
-    // As R does: first by name, and the others in their order.
-    private Syntax?[] MatchArguments(Syntax call, string form, params string[] names)
+    // Matches arguments to parameters as R does: named arguments first, then the others by position.
+    private Syntax?[] MatchArguments(Syntax call, string usage, params string[] names)
     {
         var matched = new Syntax?[names.Length];
         foreach (var argument in call.Arguments.OrderBy(argument => argument.Label.Length == 0))
         {
             var index = argument.Label.Length > 0 ? Array.IndexOf(names, argument.Label) : Array.IndexOf(matched, null);
             if (index < 0 || matched[index] is not null)
-                throw Source.Refuse(argument, $"{call.Token.Text}() does not take '{argument}'.", form);
+                throw Source.Refuse(argument, $"{call.Token.Text}() does not take '{argument}'.", usage);
             matched[index] = argument;
         }
         return matched;
     }
 
-    private bool? ReadSwitch(Syntax? value) => value is null ? null : binder.ReadTruth(value with { Label = "" }) == 1;
+    private bool? ParseOptionalBoolean(Syntax? value) =>
+        value is null ? null : binder.ReadTruth(value with { Label = "" }) == 1;
 
     private ImmutableArray<string> ReadTexts(Syntax list)
     {
@@ -155,32 +157,32 @@ internal sealed class CategoryBinder(Binder binder)
         {
             for (var k = 0; k <= Last; k++)
             {
-                var isAbove = value > Breaks[k] || value == Breaks[k] && HasLowerEnd(k);
-                var isBelow = value < Breaks[k + 1] || value == Breaks[k + 1] && HasUpperEnd(k);
+                var isAbove = value > Breaks[k] || value == Breaks[k] && IncludesLowerBound(k);
+                var isBelow = value < Breaks[k + 1] || value == Breaks[k + 1] && IncludesUpperBound(k);
                 if (isAbove && isBelow)
                     return k;
             }
             return double.NaN;
         }
 
-        public ImmutableArray<string> ListNames() => [.. Enumerable.Range(0, Last + 1).Select(Name)];
+        public ImmutableArray<string> ListNames() => [.. Enumerable.Range(0, Last + 1).Select(FormatInterval)];
 
-        private static string Write(double end) => end switch
+        private static string FormatBreak(double end) => end switch
         {
             double.PositiveInfinity => "Inf",
             double.NegativeInfinity => "-Inf",
             _ => NumberText.Of(end),
         };
 
-        private bool HasLowerEnd(int k) => !IsRight || IncludesLowest && k == 0;
+        private bool IncludesLowerBound(int k) => !IsRight || IncludesLowest && k == 0;
 
-        private bool HasUpperEnd(int k) => IsRight || IncludesLowest && k == Last;
+        private bool IncludesUpperBound(int k) => IsRight || IncludesLowest && k == Last;
 
-        private string Name(int k)
+        private string FormatInterval(int k)
         {
-            var opening = HasLowerEnd(k) ? '[' : '(';
-            var closing = HasUpperEnd(k) ? ']' : ')';
-            return $"{opening}{Write(Breaks[k])},{Write(Breaks[k + 1])}{closing}";
+            var opening = IncludesLowerBound(k) ? '[' : '(';
+            var closing = IncludesUpperBound(k) ? ']' : ')';
+            return $"{opening}{FormatBreak(Breaks[k])},{FormatBreak(Breaks[k + 1])}{closing}";
         }
     }
 }

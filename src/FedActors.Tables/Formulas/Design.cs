@@ -60,7 +60,7 @@ public sealed record Assignment(Variable Variable, double Value);
 public sealed class Design
 {
     // A product can overflow. A sum of such numbers is refused as too large.
-    private const double Largest = 1e100;
+    private const double MaxMagnitude = 1e100;
 
     // A thread takes this many cells at once. Fewer are not worth a second thread.
     private const int CellsInPart = 1 << 16;
@@ -68,13 +68,13 @@ public sealed class Design
     // With its factors, its name and its label.
     private const double BytesOfColumn = 1 << 10;
 
-    private readonly Func<Variable, ImmutableArray<int>> _levelsOf;
+    private readonly Func<Variable, ImmutableArray<int>> _getLevels;
 
     /// <param name="hasOtherIntercept">Whether strata take the place of the intercept.</param>
     /// <param name="levelsOf">The levels of a category that patients have.</param>
     public Design(Formula formula, bool hasOtherIntercept, Func<Variable, ImmutableArray<int>> levelsOf)
     {
-        _levelsOf = levelsOf;
+        _getLevels = levelsOf;
         HasIntercept = formula.HasIntercept && !hasOtherIntercept;
         var columns = new List<DesignColumn>(HasIntercept ? [new DesignColumn(null, [])] : []);
         var spansIntercept = formula.HasIntercept || hasOtherIntercept;
@@ -84,16 +84,16 @@ public sealed class Design
             var bytes = BytesOfColumn;
             foreach (var variable in term.Variables)
             {
-                var rest = term.Variables.Except([variable]).ToList();
-                var hasRest = rest.Count == 0
-                    || formula.Terms[..index].Any(earlier => !rest.Except(earlier.Variables).Any());
-                var hasReference = spansIntercept && hasRest;
+                var otherVariables = term.Variables.Except([variable]).ToList();
+                var hasMarginalTerm = otherVariables.Count == 0
+                    || formula.Terms[..index].Any(earlier => !otherVariables.Except(earlier.Variables).Any());
+                var hasReference = spansIntercept && hasMarginalTerm;
                 spansIntercept |= variable.HasLevels;
-                var before = products;
-                var own = ListFactors(variable, hasReference);
-                bytes *= Math.Max(1, own.Count);
+                var previousProducts = products;
+                var variableFactors = ListFactors(variable, hasReference);
+                bytes *= Math.Max(1, variableFactors.Count);
                 ParsingBudget.Reserve(columns.Count * BytesOfColumn + bytes);
-                products = own.SelectMany(next => before.Select(one => one.Add(next)));
+                products = variableFactors.SelectMany(next => previousProducts.Select(one => one.Add(next)));
             }
             columns.AddRange(products.Select(factors => new DesignColumn(term, factors)));
         }
@@ -106,7 +106,7 @@ public sealed class Design
     public ImmutableArray<DesignColumn> Columns { get; }
 
     /// <summary>The levels of a category that patients have.</summary>
-    public ImmutableArray<int> ListLevels(Variable variable) => _levelsOf(variable);
+    public ImmutableArray<int> ListLevels(Variable variable) => _getLevels(variable);
 
     /// <summary>A condition that holds for these levels of a category.</summary>
     public static string WriteMembership(Variable variable, IEnumerable<int> levels)
@@ -140,9 +140,9 @@ public sealed class Design
         var parts = (ordered.Rows.Length + rowsInPart - 1) / rowsInPart;
 
         // A reader has buffers, so each thread needs its own.
-        Parallel.For(0, parts, () => Open(records.Table, assigned), WritePart, _ => { });
+        Parallel.For(0, parts, () => CreateReaders(records.Table, assigned), WritePart, _ => { });
 
-        OpenVariable[] WritePart(int part, ParallelLoopState _, OpenVariable[] variables)
+        VariableReader[] WritePart(int part, ParallelLoopState _, VariableReader[] variables)
         {
             var end = Math.Min(ordered.Rows.Length, (part + 1) * rowsInPart);
             for (var first = part * rowsInPart; first < end; first += ValueReader.RowsAtOnce)
@@ -156,19 +156,19 @@ public sealed class Design
         }
     }
 
-    private OpenVariable[] Open(Table table, Assignment? assigned)
+    private VariableReader[] CreateReaders(Table table, Assignment? assigned)
     {
         var uses = Columns.SelectMany((column, index) => column.Factors.Select(factor => new Use(index, factor)));
         var byVariable = uses.GroupBy(use => use.Factor.Variable);
-        return [.. byVariable.Select(same => new OpenVariable(same.Key, Read(same.Key), [.. same]))];
+        return [.. byVariable.Select(same => new VariableReader(same.Key, Read(same.Key), [.. same]))];
 
         ValueReader Read(Variable variable) =>
             variable == assigned?.Variable ? ValueReader.ReadEach(_ => assigned.Value) : variable.Value.Open(table);
     }
 
-    // Each row of the table goes to the row of the matrix that its place names.
+    // Writes table row rows[i] to matrix row indices[i].
     private void WriteRows(
-        OpenVariable[] variables, ReadOnlySpan<int> rows, ReadOnlySpan<int> indices, Span<double> matrix)
+        VariableReader[] variables, ReadOnlySpan<int> rows, ReadOnlySpan<int> indices, Span<double> matrix)
     {
         var width = Columns.Length;
         foreach (var index in indices)
@@ -192,19 +192,19 @@ public sealed class Design
             var number = basis?[use.Factor.Index] ?? value;
             if (variable.HasLevels)
                 number = value == use.Factor.Index ? 1 : 0;
-            cells[use.Column] = Math.Clamp(cells[use.Column] * number, -Largest, Largest);
+            cells[use.Column] = Math.Clamp(cells[use.Column] * number, -MaxMagnitude, MaxMagnitude);
         }
     }
 
     private List<DesignFactor> ListFactors(Variable variable, bool hasReference)
     {
         var indices = variable.HasLevels
-            ? _levelsOf(variable).Skip(hasReference ? 1 : 0)
+            ? _getLevels(variable).Skip(hasReference ? 1 : 0)
             : Enumerable.Range(0, variable.Spline?.Columns ?? 1);
         return [.. indices.Select(index => new DesignFactor(variable, index))];
     }
 
     private sealed record Use(int Column, DesignFactor Factor);
 
-    private sealed record OpenVariable(Variable Variable, ValueReader Reader, Use[] Uses);
+    private sealed record VariableReader(Variable Variable, ValueReader Reader, Use[] Uses);
 }

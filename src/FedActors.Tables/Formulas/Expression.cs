@@ -22,7 +22,7 @@ public enum ValueKind
 
 /// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is an infinite
 /// result.</summary>
-/// <param name="Open">Gives a reader of its values in a table. The table follows the dictionary.</param>
+/// <param name="Open">Creates a reader of the expression's values in a table that conforms to the dictionary.</param>
 public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
 {
     /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>
@@ -40,8 +40,8 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     /// <summary>The names of the values of a category or a condition; else empty.</summary>
     public ImmutableArray<string> Levels { get; init; } = [];
 
-    /// <summary>Whether its levels follow each other, as ranges of a number and the classes of an ordinal outcome do.
-    /// So do levels that are all numbers, unless they name hospitals.</summary>
+    /// <summary>Whether the levels have a natural order, as the intervals of a number and the classes of an ordinal
+    /// outcome do. Numeric levels count as ordered too, unless they name hospitals.</summary>
     public bool IsOrdered
     {
         get => field || !Columns.Any(StudyPlan.IsHospital)
@@ -49,7 +49,8 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
         init;
     }
 
-    /// <summary>The levels whose place nobody has declared. <see cref="LevelOrder"/> guards their use.</summary>
+    /// <summary>The levels whose order was inferred, not declared. <see cref="LevelOrder"/> restricts their
+    /// use.</summary>
     public GuessedLevels Guessed { get; init; }
 
     /// <summary>The columns that it reads, as the dictionary spells them.</summary>
@@ -58,29 +59,30 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     /// <summary>The declaration, if the expression is only a column.</summary>
     public DeclaredColumn? Column { get; init; }
 
-    /// <summary>The column whose values its levels are, also in another order. That column has their labels.</summary>
+    /// <summary>The column that supplies the levels and their labels, even if the expression reorders them.</summary>
     public DeclaredColumn? Origin
     {
         get => Column ?? field;
         init;
     }
 
-    /// <summary>Whether it can lack a value although all its columns have one.</summary>
+    /// <summary>Whether the expression computes, so that its result can be missing although no input is, as in
+    /// log(0).</summary>
     public bool HasArithmetic { get; init; }
 
-    /// <summary>Whether its own text has a number, a comparison or arithmetic. The name of a variable has none.
-    /// </summary>
+    /// <summary>Whether the expression's text itself contains a constant, a comparison or arithmetic. False for a
+    /// reference to a named variable, whatever the definition of that variable contains.</summary>
     public bool IsOwn { get; init; }
 
-    /// <summary>The operations for one row, including those of its variables.</summary>
+    /// <summary>The number of operations needed to evaluate one row, including those of referenced variables.</summary>
     public long Size { get; init; } = 1;
 
-    /// <summary>For a number that only picks among columns and constants: the step of these columns. Else null.
-    /// </summary>
+    /// <summary>The declared step (resolution) of the columns, if the expression only selects among columns and
+    /// constants, as pmin and ifelse do. Otherwise null.</summary>
     public double? Step { get; init; }
 
-    /// <summary>For a number that follows from conditions and constants: all its values, ascending. Else null.
-    /// </summary>
+    /// <summary>All possible values in ascending order, if the expression depends only on conditions and constants.
+    /// Otherwise null.</summary>
     public double[]? Outcomes
     {
         get => IsYesOrNo ? [0, 1] : field;
@@ -132,7 +134,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     /// <param name="compute">Gets one value of each part.</param>
     public static Expression Combine(ValueKind kind, Func<double[], double> compute, params Expression[] parts)
     {
-        return new Expression(kind, OpenAll)
+        return new Expression(kind, CreateCombinedReader)
         {
             Levels = kind == ValueKind.Condition ? ["FALSE", "TRUE"] : [],
             Columns = [.. parts.SelectMany(part => part.Columns).Distinct()],
@@ -141,11 +143,12 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
             Size = 1 + parts.Sum(part => part.Size),
         };
 
-        ValueReader OpenAll(Table table) =>
+        ValueReader CreateCombinedReader(Table table) =>
             ValueReader.Combine(compute, Array.ConvertAll(parts, part => part.Open(table)));
     }
 
-    /// <summary>The expression as a part of another one. There, an infinite value is a number, as in R.</summary>
+    /// <summary>Returns the expression for use inside another expression, where infinite values are not missing, as in
+    /// R.</summary>
     internal Expression AsOperand() => this with { Open = table => Open(table).KeepInfinities() };
 
     /// <summary>A number as a category whose levels are these values.</summary>
@@ -159,17 +162,18 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     /// <summary>A category with only these of its levels, in this order. Any other level becomes missing.</summary>
     public Expression KeepLevels(ImmutableArray<string> names)
     {
-        var places = Levels.Select(name => names.Contains(name) ? names.IndexOf(name) : double.NaN).ToList();
-        var kept = Combine(ValueKind.Category, level => level[0] >= 0 ? places[(int)level[0]] : level[0], this);
-        return this with { Kind = ValueKind.Category, Open = kept.Open, Levels = names };
+        var newIndices = Levels.Select(name => names.Contains(name) ? names.IndexOf(name) : double.NaN).ToList();
+        // Missing values and NoLevel pass through unchanged.
+        var recoded = Combine(ValueKind.Category, level => level[0] >= 0 ? newIndices[(int)level[0]] : level[0], this);
+        return this with { Kind = ValueKind.Category, Open = recoded.Open, Levels = names };
     }
 
-    /// <summary>A condition on this value. It is missing where the value is.</summary>
-    public Expression Test(Func<double, bool> holds) => Combine(ValueKind.Condition, values =>
+    /// <summary>Returns a condition that applies a predicate to this value. A missing value stays missing.</summary>
+    public Expression Test(Func<double, bool> predicate) => Combine(ValueKind.Condition, values =>
     {
         if (double.IsNaN(values[0]))
             return double.NaN;
-        return holds(values[0]) ? 1 : 0;
+        return predicate(values[0]) ? 1 : 0;
     }, this);
 
     /// <summary>The values of some rows, in their order.</summary>

@@ -7,10 +7,10 @@ namespace FedActors.Tables.Formulas;
 /// <summary>Reads and writes the text of an expression or a formula.</summary>
 public static class ExpressionText
 {
-    private const string Example = "Write a column, or an expression such as plogis(0.04 * age - 5).";
+    private const string Usage = "Write a column, or an expression such as plogis(0.04 * age - 5).";
 
     /// <inheritdoc cref="Normalise" path="/exception"/>
-    public static Syntax Parse(string text) => Parser.Read(new ExpressionSource(text, "variables", Example));
+    public static Syntax Parse(string text) => Parser.Read(new ExpressionSource(text, "variables", Usage));
 
     /// <summary>The arguments of a text such as <c>Surv(days, died)</c>. Empty unless it calls this function.</summary>
     /// <inheritdoc cref="Normalise" path="/exception"/>
@@ -26,11 +26,11 @@ public static class ExpressionText
     /// <exception cref="FaultException">FA-1070: the text cannot be parsed.</exception>
     public static string Normalise(string text) => $"{Parse(text)}";
 
-    /// <summary>As <see cref="Normalise"/>, with words for people in the place of names and logical signs.</summary>
+    /// <summary>As <see cref="Normalise"/>, with readable labels instead of names and logical operators.</summary>
     /// <param name="label">Gives null to keep a name.</param>
     /// <inheritdoc cref="Normalise" path="/exception"/>
     public static string Label(string text, Func<string, string?> label) =>
-        Parse(text).Write(token => token.Kind == TokenKind.Name ? label(token.Text) : NameSign(token.Text));
+        Parse(text).Write(token => token.Kind == TokenKind.Name ? label(token.Text) : GetOperatorLabel(token.Text));
 
     /// <summary>All names in a text, whether it can be parsed or not.</summary>
     public static IEnumerable<string> ListNames(string text) =>
@@ -42,7 +42,7 @@ public static class ExpressionText
     public static Expression Read(string text, string key, DataDictionary dictionary)
     {
         text = QuoteIfDeclared(text, dictionary);
-        var source = new ExpressionSource(text, key, Example);
+        var source = new ExpressionSource(text, key, Usage);
         var expression = new Binder(source, dictionary).Bind(SyntaxSuggestion.Read(source, dictionary));
         return expression.Columns.IsEmpty ? throw source.Refuse(0, $"'{text}' reads no column.") : expression;
     }
@@ -53,7 +53,7 @@ public static class ExpressionText
 
     /// <summary>As <see cref="Read"/>, for a value that divides the patients into groups.</summary>
     public static Expression ReadCategory(string text, string key, DataDictionary dictionary) =>
-        new Binder(new ExpressionSource(text, key, Example), dictionary)
+        new Binder(new ExpressionSource(text, key, Usage), dictionary)
             .MakeCategory(Read(text, key, dictionary), at: 0);
 
     /// <summary>The text without a call around it that changes no value, such as <c>I()</c>.</summary>
@@ -64,7 +64,7 @@ public static class ExpressionText
         _ => text,
     };
 
-    /// <summary>The sign and the number of a text such as <c>age > 45</c>; null for any other text.</summary>
+    /// <summary>The operator and the number of a text such as <c>age > 45</c>; null for any other text.</summary>
     internal static (string Sign, string Number)? ReadCut(string text)
     {
         if (Parse(Unwrap(text)) is not { Token.Text: "<" or "<=" or ">" or ">=", Arguments: [var column, var end] } cut)
@@ -73,7 +73,7 @@ public static class ExpressionText
         return column.IsName && isNumber ? (cut.Token.Text, $"{end}") : null;
     }
 
-    private static string? NameSign(string sign) => sign switch
+    private static string? GetOperatorLabel(string symbol) => symbol switch
     {
         "!" => "not ",
         "&" => "and",

@@ -10,7 +10,7 @@ namespace FedActors.Tables.Formulas;
 public sealed record InvertibleTransform(Expression Value, Func<double, double> Invert)
 {
     // The functions that shorten a long tail, each with its inverse.
-    private static readonly Dictionary<string, Func<double, double>> Curves = new()
+    private static readonly Dictionary<string, Func<double, double>> Inverses = new()
     {
         ["log"] = Math.Exp,
         ["log2"] = y => Math.Pow(2, y),
@@ -45,7 +45,7 @@ public sealed record InvertibleTransform(Expression Value, Func<double, double> 
         ParsingBudget.Check();
         if (!syntax.IsCall || Guards.Contains(syntax.Token.Text))
             return [];
-        if (IsCurve(syntax) && FindInverse(syntax, binder) is { } inverse)
+        if (IsNonlinearTransform(syntax) && FindInverse(syntax, binder) is { } inverse)
             return [new InvertibleTransform(binder.Bind(syntax with { Label = "" }), inverse)];
         var parts = syntax.Arguments.AsEnumerable();
         var isLogarithm = syntax.Token.Text is "log" or "log2" or "log10";
@@ -57,7 +57,7 @@ public sealed record InvertibleTransform(Expression Value, Func<double, double> 
     private static bool IsSmooth(Syntax syntax) =>
         !(syntax.IsCall && Comparisons.Contains(syntax.Token.Text)) && syntax.Arguments.All(IsSmooth);
 
-    private static bool IsCurve(Syntax call) => Curves.ContainsKey(call.Token.Text) || call.Calls("^")
+    private static bool IsNonlinearTransform(Syntax call) => Inverses.ContainsKey(call.Token.Text) || call.Calls("^")
         || (call.Calls("/") && IsConstant(call.Arguments[0]));
 
     private static List<Syntax> ListFactors(Syntax syntax) => syntax switch
@@ -75,29 +75,30 @@ public sealed record InvertibleTransform(Expression Value, Func<double, double> 
             return IsConstant(syntax) ? null : y => y;
         if (syntax.Arguments.Where(argument => !IsConstant(argument)).ToList() is not [var inner])
             return null;
-        if (Undo(syntax, binder) is not { } outer || FindInverse(inner, binder) is not { } rest)
+        if (InvertCall(syntax, binder) is not { } outerInverse || FindInverse(inner, binder) is not { } innerInverse)
             return null;
-        return y => rest(outer(y));
+        return y => innerInverse(outerInverse(y));
     }
 
-    // A limit needs no undoing, because the term applies it again.
-    private static Func<double, double>? Undo(Syntax call, Binder binder)
+    // Inverts the outermost call; null if it has no inverse. pmin and pmax count as the identity, because the term
+    // applies the limit again.
+    private static Func<double, double>? InvertCall(Syntax call, Binder binder)
     {
-        var sign = call.Token.Text;
+        var function = call.Token.Text;
         if (call.Arguments.Length == 1)
-            return sign switch
+            return function switch
             {
                 "(" or "I" or "+" => y => y,
                 "-" => y => -y,
-                _ => Curves.GetValueOrDefault(sign),
+                _ => Inverses.GetValueOrDefault(function),
             };
-        if (sign is "pmin" or "pmax")
+        if (function is "pmin" or "pmax")
             return y => y;
-        if (sign is not ("+" or "-" or "*" or "/" or "^"))
+        if (function is not ("+" or "-" or "*" or "/" or "^"))
             return null;
-        var isFirst = IsConstant(call.Arguments[0]);
-        var constant = binder.Bind(call.Arguments[isFirst ? 0 : 1]).Bind(new Table([], Rows: 1))(0);
-        return (sign, isFirst) switch
+        var isConstantFirst = IsConstant(call.Arguments[0]);
+        var constant = binder.Bind(call.Arguments[isConstantFirst ? 0 : 1]).Bind(new Table([], Rows: 1))(0);
+        return (function, isConstantFirst) switch
         {
             ("+", _) => y => y - constant,
             ("-", true) => y => constant - y,
@@ -115,7 +116,7 @@ public sealed record InvertibleTransform(Expression Value, Func<double, double> 
     private static bool IsConstant(Syntax syntax) =>
         syntax is not { IsName: true, Token.Text: not "NA" } && syntax.Arguments.All(IsConstant);
 
-    // Each variable gives way to its definition.
+    // Parses the text, and replaces each variable with its definition.
     private static Syntax Expand(string text, Binder binder) =>
         Expand(Parser.Read(binder.Source with { Text = text }), binder);
 

@@ -34,7 +34,7 @@ public sealed class Labels(DataDictionary dictionary)
     public string NameWithUnit(Expression value) =>
         FindUnit(value) is { Length: > 0 } unit ? $"{Name(value)} ({unit})" : Name(value);
 
-    /// <summary>Empty if it has none.</summary>
+    /// <summary>The unit of an expression; empty if it has none.</summary>
     public string FindUnit(Expression value)
     {
         var sources = value.Columns.Select(dictionary.Find).Where(column => column is { Unit.Length: > 0 }).ToList();
@@ -50,22 +50,22 @@ public sealed class Labels(DataDictionary dictionary)
         var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
         if (isYesOrNo)
             return level == 1 ? "yes" : "no";
-        var member = value.Levels[level];
-        var index = declared?.Values.IndexOf(member) ?? -1;
-        return index >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[index] : member;
+        var levelName = value.Levels[level];
+        var index = declared?.Values.IndexOf(levelName) ?? -1;
+        return index >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[index] : levelName;
     }
 
     /// <summary>A level below the heading of its subgroup. The two sides of a cut are "≤45" and ">45".</summary>
     public string NameSubgroup(Expression value, int level)
     {
-        var word = NameLevel(value, level);
+        var levelLabel = NameLevel(value, level);
         var variable = dictionary.Find(ExpressionText.Unwrap(value.Name).Trim('`')) as DerivedColumn;
         var cut = ExpressionText.ReadCut(variable?.Definition.Is ?? value.Name);
-        if (word is not ("yes" or "no") || cut is not var (sign, number))
-            return word;
-        var isAbove = sign.StartsWith('>') == (word == "yes");
-        var hasEnd = sign.EndsWith('=') == (word == "yes");
-        return (isAbove, hasEnd) switch
+        if (levelLabel is not ("yes" or "no") || cut is not var (sign, number))
+            return levelLabel;
+        var isAbove = sign.StartsWith('>') == (levelLabel == "yes");
+        var includesCutPoint = sign.EndsWith('=') == (levelLabel == "yes");
+        return (isAbove, includesCutPoint) switch
         {
             (true, true) => $"≥{number}",
             (true, false) => $">{number}",
@@ -80,9 +80,9 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>A group that stands without a heading: "Aspirin", but "Diabetes: yes".</summary>
     public string NameAlone(Expression value, int level)
     {
-        var word = NameLevel(value, level);
-        var isUnclear = word is "yes" or "no" or { Length: 1 } || double.IsFinite(Column.NumberOf(word));
-        return isUnclear ? NameGroup(value, level) : word;
+        var levelLabel = NameLevel(value, level);
+        var needsHeading = levelLabel is "yes" or "no" or { Length: 1 } || double.IsFinite(Column.NumberOf(levelLabel));
+        return needsHeading ? NameGroup(value, level) : levelLabel;
     }
 
     /// <summary>Such as "Death", "Not “Death”", or "Status: dead".</summary>
@@ -96,7 +96,8 @@ public sealed class Labels(DataDictionary dictionary)
         return NameWithUnit(value);
     }
 
-    /// <summary>A follow-up that is cut at some time keeps the name of its column.</summary>
+    /// <summary>The label of a follow-up time. A truncated time, such as pmin(days, 365), keeps the label of its
+    /// column.</summary>
     public string NameTime(Expression time) => NameWithUnit(
         time is { Column: null, Step: not null, Columns: [var only] } ? Expression.Read(dictionary.Find(only)!) : time);
 
@@ -121,13 +122,16 @@ public sealed class Labels(DataDictionary dictionary)
         if (factor.Variable.Spline is not null)
             return $"{Name(value.Column?.Name ?? value.Columns[0])}, spline {factor.Index + 1}";
         if (factor.Variable.HasLevels)
-            return value.Kind == ValueKind.Condition && factor.Index == 1
-                ? Name(value)
-                : NameGroup(value, factor.Index);
-        if (value.Name.Split('(', '/', ')') is not ["I", var name, var divisor, ""] || !(Column.NumberOf(divisor) > 0)
-            || dictionary.Find(name) is not { } divided)
-            return NameWithUnit(value);
-        return $"{Name(name)}, per {divisor} {divided.Unit}".TrimEnd();
+        {
+            var isTrueCondition = value.Kind == ValueKind.Condition && factor.Index == 1;
+            return isTrueCondition ? Name(value) : NameGroup(value, factor.Index);
+        }
+
+        // I(age/10) becomes "Age, per 10 years".
+        if (value.Name.Split('(', '/', ')') is ["I", var name, var divisor, ""] && Column.NumberOf(divisor) > 0
+            && dictionary.Find(name) is { } column)
+            return $"{Name(name)}, per {divisor} {column.Unit}".TrimEnd();
+        return NameWithUnit(value);
     }
 
     private bool IsBoolean(string name) => dictionary.Find(name.Trim('`'))?.Type == ColumnType.Boolean;

@@ -13,7 +13,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
-/// <summary>Turns a text into its <see cref="Syntax"/>. It knows no column.</summary>
+/// <summary>A Pratt parser that turns a text into its <see cref="Syntax"/>. Column names are resolved later, by
+/// <see cref="Binder"/>.</summary>
 public sealed class Parser
 {
     private const int NotPrecedence = 4, SignPrecedence = 10;
@@ -30,7 +31,8 @@ public sealed class Parser
 
     private Token Next => _tokens[_next];
 
-    /// <summary>The syntax, with each accepted one of the <see cref="AlternativeSyntax"/> in ours.</summary>
+    /// <summary>Parses the text, and translates each accepted <see cref="AlternativeSyntax"/> into the canonical
+    /// syntax.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
     public static Syntax Read(ExpressionSource source) => AlternativeSyntax.Translate(ReadAsWritten(source));
 
@@ -38,10 +40,10 @@ public sealed class Parser
     internal static Syntax ReadAsWritten(ExpressionSource source)
     {
         var parser = new Parser(source);
-        var syntax = parser.ReadExpression(weakest: 1, level: 0);
+        var syntax = parser.ReadExpression(minPrecedence: 1, depth: 0);
         if (parser.Next.IsSymbol("="))
             throw source.Refuse(parser.Next.At, "A comparison needs ==, but the text has '='.");
-        return parser.Next.Kind == TokenKind.End ? syntax : throw parser.Unexpected("an operator");
+        return parser.Next.Kind == TokenKind.End ? syntax : throw parser.CreateUnexpectedTokenFault("an operator");
     }
 
     // 0 for a token that is not an operator.
@@ -59,82 +61,84 @@ public sealed class Parser
         _ => 0,
     };
 
-    private Syntax ReadExpression(int weakest, int level)
+    private Syntax ReadExpression(int minPrecedence, int depth)
     {
-        ParsingBudget.CheckDepth(level);
-        var left = ReadOperand(level);
-        while (FindPrecedence(Next) is var precedence && precedence >= weakest)
+        ParsingBudget.CheckDepth(depth);
+        var left = ReadOperand(depth);
+        while (FindPrecedence(Next) is var precedence && precedence >= minPrecedence)
         {
-            var sign = Take();
+            var operatorToken = Consume();
             // Only powers group from the right.
-            var right = ReadExpression(sign.Text == "^" ? precedence : precedence + 1, level + 1);
-            left = Syntax.Call(sign, left, right);
+            var right = ReadExpression(operatorToken.Text == "^" ? precedence : precedence + 1, depth + 1);
+            left = Syntax.Call(operatorToken, left, right);
         }
         return left;
     }
 
-    private Syntax ReadOperand(int level)
+    private Syntax ReadOperand(int depth)
     {
         if (Next.IsSymbol("-") || Next.IsSymbol("+"))
-            return Syntax.Call(Take(), ReadExpression(SignPrecedence, level + 1));
+            return Syntax.Call(Consume(), ReadExpression(SignPrecedence, depth + 1));
         if (Next.IsSymbol("!"))
-            return Syntax.Call(Take(), ReadExpression(NotPrecedence, level + 1));
-        var primary = ReadPrimary(level);
+            return Syntax.Call(Consume(), ReadExpression(NotPrecedence, depth + 1));
+        var primary = ReadPrimary(depth);
         if (!Next.IsSymbol("["))
             return primary;
-        var bracket = Take();
+        var bracket = Consume();
         Expect(",");
-        var column = Next.Kind == TokenKind.Number ? new Syntax(Take()) : throw Unexpected("the number of a column");
+        var column = Next.Kind == TokenKind.Number
+            ? new Syntax(Consume())
+            : throw CreateUnexpectedTokenFault("the number of a column");
         Expect("]");
         return Syntax.Call(bracket, primary, column);
     }
 
-    private Syntax ReadPrimary(int level)
+    private Syntax ReadPrimary(int depth)
     {
         if (Next.IsSymbol("("))
         {
-            var brackets = Syntax.Call(Take(), ReadExpression(weakest: 1, level + 1));
+            var brackets = Syntax.Call(Consume(), ReadExpression(minPrecedence: 1, depth + 1));
             Expect(")");
             return brackets;
         }
-        // A list of Python.
+        // A Python list, [a, b], becomes c(a, b).
         if (Next.IsSymbol("["))
-            return Syntax.Call(Take() with { Kind = TokenKind.Name, Text = "c" }, ReadArguments("]", level));
+            return Syntax.Call(Consume() with { Kind = TokenKind.Name, Text = "c" }, ReadArguments("]", depth));
         if (Next.Kind is TokenKind.Symbol or TokenKind.End)
-            throw Unexpected("a column or a value");
-        var token = Take();
-        if (token.Kind != TokenKind.Name || !TryTake("("))
+            throw CreateUnexpectedTokenFault("a column or a value");
+        var token = Consume();
+        if (token.Kind != TokenKind.Name || !TryConsume("("))
             return new Syntax(token);
         // Otherwise, `+`(a) would pass for the operator.
         if (Syntax.QuoteName(token.Text) != token.Text)
             throw _source.Refuse(token.At, $"'{token.Text}' is not a function.");
-        return Syntax.Call(token, ReadArguments(")", level));
+        return Syntax.Call(token, ReadArguments(")", depth));
     }
 
-    private ImmutableArray<Syntax> ReadArguments(string end, int level)
+    private ImmutableArray<Syntax> ReadArguments(string end, int depth)
     {
         var arguments = ImmutableArray.CreateBuilder<Syntax>();
-        while (!TryTake(end))
+        while (!TryConsume(end))
         {
-            if (arguments.Count > 0 && !TryTake(","))
-                throw Unexpected($"',' or '{end}'");
-            arguments.Add(ReadArgument(level + 1));
+            if (arguments.Count > 0 && !TryConsume(","))
+                throw CreateUnexpectedTokenFault($"',' or '{end}'");
+            arguments.Add(ReadArgument(depth + 1));
         }
         return arguments.ToImmutable();
     }
 
-    private Syntax ReadArgument(int level)
+    private Syntax ReadArgument(int depth)
     {
         if (Next.Kind != TokenKind.Name || !_tokens[_next + 1].IsSymbol("="))
-            return ReadExpression(weakest: 1, level);
-        var label = Take().Text;
-        Take();
-        return ReadExpression(weakest: 1, level) with { Label = label };
+            return ReadExpression(minPrecedence: 1, depth);
+        var label = Consume().Text;
+        Consume();
+        return ReadExpression(minPrecedence: 1, depth) with { Label = label };
     }
 
-    private Token Take() => _tokens[_next++];
+    private Token Consume() => _tokens[_next++];
 
-    private bool TryTake(string symbol)
+    private bool TryConsume(string symbol)
     {
         if (!Next.IsSymbol(symbol))
             return false;
@@ -144,11 +148,11 @@ public sealed class Parser
 
     private void Expect(string symbol)
     {
-        if (!TryTake(symbol))
-            throw Unexpected($"'{symbol}'");
+        if (!TryConsume(symbol))
+            throw CreateUnexpectedTokenFault($"'{symbol}'");
     }
 
-    private FaultException Unexpected(string expected)
+    private FaultException CreateUnexpectedTokenFault(string expected)
     {
         var instead = Next.Kind == TokenKind.End ? "ends" : $"has '{Next.Text}'";
         return _source.Refuse(Next.At, $"The text needs {expected} here, but {instead}.");

@@ -22,7 +22,7 @@ public sealed partial record Syntax(Token Token)
     /// <summary>The length of the longest path to a leaf. Code that walks the tree recurses this deep.</summary>
     public int Height { get; private init; } = 1;
 
-    /// <summary>The place of the first character, from 0.</summary>
+    /// <summary>The zero-based position of the first character in the source text.</summary>
     public int At => IsCall && Arguments is [var first, ..] ? Math.Min(Token.At, first.At) : Token.At;
 
     public bool IsName => !IsCall && Token.Kind == TokenKind.Name;
@@ -32,7 +32,7 @@ public sealed partial record Syntax(Token Token)
 
     internal Syntax WithoutLabel => this with { Label = "" };
 
-    // Each call is named by its text. Without this, a long sum would write its first terms again for each later one.
+    // Caches the text of a call. Without the cache, formatting every node of a long sum would take quadratic time.
     private StrongBox<string>? CallText { get; init; }
 
     public static Syntax Call(Token function, params ImmutableArray<Syntax> arguments)
@@ -66,7 +66,7 @@ public sealed partial record Syntax(Token Token)
     public override string ToString() => Write(KeepAll);
 
     /// <inheritdoc cref="ToString"/>
-    /// <param name="rename">Gives the words for a name, or for a sign; null to keep it.</param>
+    /// <param name="rename">Returns the replacement for a name or an operator; null to keep it.</param>
     public string Write(Func<Token, string?> rename)
     {
         ParsingBudget.Check();
@@ -101,7 +101,7 @@ public sealed partial record Syntax(Token Token)
             ("(", [var inner]) => $"({inner})",
             ("[", [var spline, var column]) => $"{spline}[, {column}]",
             ("!", [var only]) => $"{rename(Token) ?? Token.Text}{only}",
-            (var sign, [var only]) => $"{sign}{only}",
+            (var symbol, [var only]) => $"{symbol}{only}",
             ("/" or "^" or ":", _) => string.Join(Token.Text, arguments),
             _ => string.Join($" {rename(Token) ?? Token.Text} ", arguments),
         };
@@ -112,14 +112,15 @@ public sealed partial record Syntax(Token Token)
     {
         var scientific = number.ToString("0.##############e+00", CultureInfo.InvariantCulture);
         var plain = number.ToString("0.##############################", CultureInfo.InvariantCulture);
-        var isLost = number is > 0 and < 1e-15;
-        var rounded = plain.Length <= scientific.Length && !isLost ? plain : scientific;
+        var underflowsPlainFormat = number is > 0 and < 1e-15;
+        var rounded = plain.Length <= scientific.Length && !underflowsPlainFormat ? plain : scientific;
         // R writes 15 digits. But two numbers must never have the same text.
         return double.Parse(rounded, CultureInfo.InvariantCulture) == number
             ? rounded
             : number.ToString("R", CultureInfo.InvariantCulture).ToLowerInvariant();
     }
 
+    // Matches names that R writes without backticks, such as age and bmi.z.
     [GeneratedRegex(@"^\p{L}[\w.]*\z")]
     private static partial Regex PlainName();
 }

@@ -3,8 +3,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
-/// <summary>What to write for the refused <see cref="AlternativeSyntax"/>. Each method gives null for a part with
-/// another spelling, or if it knows nothing that works.</summary>
+/// <summary>Suggests replacements for the unsupported <see cref="AlternativeSyntax"/>. Each method handles one
+/// construct, and returns null if the part is another construct, or has no working replacement.</summary>
 internal static partial class SyntaxProposals
 {
     private const int HighestPower = 10;
@@ -12,6 +12,7 @@ internal static partial class SyntaxProposals
 
     private const string OnlyRandomEffect = "The only random effect is the hospital's intercept.";
 
+    /// <summary>Replaces the dot in <c>y ~ .</c> with the declared columns.</summary>
     public static Proposal? ListColumns(FormulaPart part)
     {
         if (part is not { IsTerm: true, Syntax: { IsName: true, Token.Text: "." } })
@@ -27,6 +28,7 @@ internal static partial class SyntaxProposals
             "A formula cannot have a dot, because the officers must see its columns.");
     }
 
+    /// <summary>Replaces <c>poly(x, 2)</c> with <c>x + I(x^2)</c>.</summary>
     public static Proposal? ListPowers(FormulaPart part)
     {
         if (!part.IsTerm || !part.Syntax.Calls("poly") || part.Syntax.Arguments is not [var input, var degree, ..])
@@ -62,6 +64,8 @@ internal static partial class SyntaxProposals
         return new Proposal($"I({inner})", "A comparison needs I() to be a term.");
     }
 
+    /// <summary>Replaces <c>stage &gt; "I"</c> with a test for each matching level. It avoids %in%, which would turn a
+    /// missing value into FALSE.</summary>
     // %in% would be shorter, but it makes FALSE of a missing value.
     public static Proposal? ListValues(FormulaPart part)
     {
@@ -86,6 +90,7 @@ internal static partial class SyntaxProposals
             "The following text uses that order, so correct its values if the order is wrong.");
     }
 
+    /// <summary>Replaces <c>%in%</c> and a long integer range with two comparisons.</summary>
     public static Proposal? CompareWithEnds(FormulaPart part)
     {
         if (!part.Syntax.Calls("%in%") || part.Syntax.Arguments is not [var column, var range]
@@ -119,20 +124,23 @@ internal static partial class SyntaxProposals
         return new Proposal(Formula.RandomIntercept, $"{OnlyRandomEffect} A formula calls that column hospital.");
     }
 
+    /// <summary>Replaces <c>na.rm</c> in pmin and pmax with explicit tests for missing values.</summary>
     public static Proposal? SkipMissing(FormulaPart part)
     {
         var call = part.Syntax;
-        if (!call.Calls("pmin") && !call.Calls("pmax") || call.FindArgument("na.rm") is not { } skips)
+        if (!call.Calls("pmin") && !call.Calls("pmax") || call.FindArgument("na.rm") is not { } naRm)
             return null;
         var reason = $"{call.Token.Text}() takes two values, and no na.rm.";
         var values = call.Arguments.RemoveAll(argument => argument.Label == "na.rm");
-        if (values is [var one, var other, _, ..])
-            return new Proposal(
-                Write([Write([$"{one}", $"{other}"]), .. values.Skip(2).Select(value => $"{value}")]), reason);
+        if (values is [var left, var right, _, ..])
+        {
+            var innerCall = FormatCall([$"{left}", $"{right}"]);
+            return new Proposal(FormatCall([innerCall, .. values.Skip(2).Select(value => $"{value}")]), reason);
+        }
         if (values is not [var first, var second])
             return null;
         var text = $"{call.Token.Text}({first}, {second})";
-        if (skips.Token.Text is "FALSE" or "F")
+        if (naRm.Token.Text is "FALSE" or "F")
             return new Proposal(text, reason);
         if (WriteIsMissing(second) is { } lacksSecond)
             text = $"ifelse({lacksSecond}, {first}, {text})";
@@ -140,7 +148,7 @@ internal static partial class SyntaxProposals
             text = $"ifelse({lacksFirst}, {second}, {text})";
         return new Proposal(text, reason);
 
-        string Write(string[] arguments) => $"{call.Token.Text}({string.Join(", ", arguments)}, na.rm = {skips})";
+        string FormatCall(string[] arguments) => $"{call.Token.Text}({string.Join(", ", arguments)}, na.rm = {naRm})";
     }
 
     public static Proposal? DivideLogarithms(FormulaPart part) =>
@@ -154,6 +162,7 @@ internal static partial class SyntaxProposals
                 "You can choose your own, as in I((age - 60)/10).")
             : null;
 
+    /// <summary>Replaces <c>as.numeric(x)</c> with x, or for a category with nested ifelse calls.</summary>
     public static Proposal? DropConversion(FormulaPart part)
     {
         const string Reason = "A formula has no as.numeric(). A number, or a yes or no, needs none.";
@@ -178,7 +187,8 @@ internal static partial class SyntaxProposals
         if (part.Syntax is not { Token.Text: "C", Arguments: [var input, ..] })
             return null;
         var levels = part.Syntax.FindArgument("levels") is { } list ? $", levels = {list}" : "";
-        return new Proposal($"factor({ExpressionText.Unwrap($"{input.WithoutLabel}")}{levels})",
+        var category = ExpressionText.Unwrap(input.WithoutLabel.ToString());
+        return new Proposal($"factor({category}{levels})",
             "A category always has treatment contrasts, and its first level is the reference.");
     }
 
@@ -219,6 +229,7 @@ internal static partial class SyntaxProposals
         return $"({string.Join(skipsMissing ? " & " : " | ", conditions)})";
     }
 
+    // Matches names such as hospital_id, site, centre and institution.
     [GeneratedRegex("hosp|site|cent(re|er)|clinic|inst", RegexOptions.IgnoreCase)]
     private static partial Regex WordForHospital();
 }

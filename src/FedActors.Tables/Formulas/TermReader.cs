@@ -13,7 +13,7 @@ namespace FedActors.Tables.Formulas;
 /// </summary>
 internal sealed class TermReader(Binder binder, Syntax response)
 {
-    private const int MaxInTerm = 5;
+    private const int MaxVariablesPerTerm = 5;
     private const int BytesOfTerm = 64;
 
     private readonly List<Variable> _variables = [];
@@ -47,7 +47,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
     {
         ParsingBudget.Check();
         if (syntax.Calls("+"))
-            return Limit(syntax, syntax.Arguments.SelectMany(ReadSum));
+            return DistinctWithinLimits(syntax, syntax.Arguments.SelectMany(ReadSum));
         if (syntax.Calls("-"))
             return Subtract(syntax.Arguments.Length == 1 ? [] : ReadSum(syntax.Arguments[0]), syntax.Arguments[^1]);
         if (ReadIntercept(syntax) is { } hasIntercept)
@@ -93,9 +93,9 @@ internal sealed class TermReader(Binder binder, Syntax response)
     {
         ParsingBudget.Check();
         if (!syntax.IsCall || syntax.Token.Kind == TokenKind.Name)
-            return [BigInteger.One << Register(syntax)];
+            return [BigInteger.One << GetOrAddVariable(syntax)];
         if (syntax.Calls("^"))
-            return Raise(syntax);
+            return ExpandPower(syntax);
         if (syntax.Calls("|"))
             throw binder.Source.Refuse(syntax.Token.At, "The only random effect is the hospital's intercept.",
                 $"Write + {Formula.RandomIntercept}. For a condition, write I(a | b).");
@@ -106,36 +106,36 @@ internal sealed class TermReader(Binder binder, Syntax response)
         if (syntax.Arguments.Length == 1)
             return left;
         var right = Expand(syntax.Arguments[1]);
-        return Limit(syntax, syntax.Token.Text switch
+        return DistinctWithinLimits(syntax, syntax.Token.Text switch
         {
             "+" => left.Concat(right),
             "-" => left.Except(right),
-            ":" => Cross(left, right),
-            _ => left.Concat(right).Concat(Cross(left, right)),
+            ":" => CrossTerms(left, right),
+            _ => left.Concat(right).Concat(CrossTerms(left, right)),
         });
     }
 
-    // R reads age^2 as age, without a word. Nobody means that.
-    private List<BigInteger> Raise(Syntax power)
+    // Expands (a + b + c)^2. Refuses age^2, which R silently reads as age, because a square is surely meant.
+    private List<BigInteger> ExpandPower(Syntax power)
     {
         var terms = Expand(power.Arguments[0]);
-        var isOrder = int.TryParse($"{power.Arguments[1]}", out var order) && order is >= 2 and <= MaxInTerm;
+        var isOrder = int.TryParse($"{power.Arguments[1]}", out var order) && order is >= 2 and <= MaxVariablesPerTerm;
         if (terms.Count < 2 || !isOrder)
             throw binder.Source.Refuse(power.Token.At, "In a formula, ^ joins several terms, as in (a + b + c)^2.",
                 $"For a power, write I({power}).");
         var products = terms;
         for (var k = 1; k < order; k++)
-            products = Limit(power, Cross(terms, products));
+            products = DistinctWithinLimits(power, CrossTerms(terms, products));
         return products;
     }
 
-    private IEnumerable<BigInteger> Cross(List<BigInteger> left, List<BigInteger> right)
+    private IEnumerable<BigInteger> CrossTerms(List<BigInteger> left, List<BigInteger> right)
     {
         ParsingBudget.Reserve((double)left.Count * right.Count * (BytesOfTerm + _variables.Count / 8));
         return left.SelectMany(first => right.Select(second => first | second));
     }
 
-    private List<BigInteger> Limit(Syntax syntax, IEnumerable<BigInteger> all)
+    private List<BigInteger> DistinctWithinLimits(Syntax syntax, IEnumerable<BigInteger> all)
     {
         var terms = new List<BigInteger>();
         foreach (var term in all.Distinct())
@@ -143,17 +143,17 @@ internal sealed class TermReader(Binder binder, Syntax response)
             terms.Add(term);
             ParsingBudget.ReserveList(terms.Count);
         }
-        if (terms.Exists(term => BigInteger.PopCount(term) > MaxInTerm))
+        if (terms.Exists(term => BigInteger.PopCount(term) > MaxVariablesPerTerm))
             throw binder.Source.Refuse(syntax.Token.At,
-                $"A term has at most {MaxInTerm} variables.", "Use fewer interactions.");
+                $"A term has at most {MaxVariablesPerTerm} variables.", "Use fewer interactions.");
         return terms;
     }
 
-    private int Register(Syntax syntax)
+    private int GetOrAddVariable(Syntax syntax)
     {
         var name = $"{syntax}";
-        if (_variables.FindIndex(variable => variable.Name == name) is >= 0 and var known)
-            return known;
+        if (_variables.FindIndex(variable => variable.Name == name) is >= 0 and var existingIndex)
+            return existingIndex;
         if (name.Equals($"{response}", StringComparison.OrdinalIgnoreCase))
             throw binder.Source.Refuse(syntax, $"'{name}' is the outcome, so it cannot be a term.", "Remove the term.");
         var variable = binder.BindTerm(syntax) with { At = syntax.At };

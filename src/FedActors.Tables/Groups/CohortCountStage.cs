@@ -21,7 +21,7 @@ public sealed class CohortCountStage : IAnalysis
     public const string Sums = "counts of patients in each group";
 
     private readonly JobContext _job;
-    private readonly ImmutableArray<string> _filtered;
+    private readonly ImmutableArray<string> _filterColumns;
 
     /// <param name="selection">With all its rules and groups.</param>
     /// <param name="reached">The columns whose data the hospitals compare. Null: those of filter and selection.</param>
@@ -30,11 +30,11 @@ public sealed class CohortCountStage : IAnalysis
         JobContext job, Selection selection, ImmutableArray<string>? reached = null, bool isExact = true)
     {
         _job = job;
-        _filtered = RowFilter.Parse(job).Columns;
+        _filterColumns = RowFilter.Parse(job).Columns;
         Selection = selection;
         Limits = new AnalysisLimits(MaxRounds: 1)
         {
-            Columns = [.. _filtered.Union(selection.Columns)],
+            Columns = [.. _filterColumns.Union(selection.Columns)],
             Sums = [Sums],
             IsExact = isExact,
         };
@@ -111,9 +111,11 @@ public sealed class CohortCountStage : IAnalysis
         if (job.Conditions.IsEmpty)
             return result;
         var filter = RowFilter.Parse(job).Text;
-        var label = job.Settings.Population is { Label: not "" and var own } ? $"{own}: " : "";
-        var written = job.Conditions is [var population, var where] ? $"({population}) & ({where})" : job.Conditions[0];
-        return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = written };
+        var label = job.Settings.Population is { Label: not "" and var populationLabel } ? $"{populationLabel}: " : "";
+        var whereText = job.Conditions is [var population, var where]
+            ? $"({population}) & ({where})"
+            : job.Conditions[0];
+        return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = whereText };
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
@@ -152,12 +154,13 @@ public sealed class CohortCountStage : IAnalysis
         SmallGroupRule.CheckSelected(_job, counts.Selected);
         if (counts.Used < _job.MinimumCount)
             throw SmallGroupRule.RefuseCohort(ListReasons(counts), _job.MinimumCount);
-        if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
-            throw new FaultException(Selection.ValueRules[broken].Fault);
+        if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var violatedRule)
+            throw new FaultException(Selection.ValueRules[violatedRule].Fault);
         // Without the removed hospitals, groups are often small. So their cause comes first.
         return Keep(state, sum.Totals);
     }
 
+    // Records how many hospitals contribute to the rarest partially observed value, and checks that they are enough.
     private AnalysisState RequireHolders(AnalysisState state, CohortCounts counts)
     {
         var rarest = Selection.Partial.Where(value => counts.CountHolders(value) > 0).MinBy(counts.CountHolders);
@@ -170,22 +173,24 @@ public sealed class CohortCountStage : IAnalysis
 
     // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).
     private bool SelectsHospitals(CohortCounts counts) =>
-        _filtered.Any(StudyPlan.IsHospital)
+        _filterColumns.Any(StudyPlan.IsHospital)
         || counts.Losses.Any(loss => loss.Hospitals > 0 && loss.Rule.Keeps.Columns is [StudyPlan.HospitalColumn]);
 
     private string DescribeRemoval(CohortCounts counts)
     {
-        var empty = counts.ListWatched().Where(column => column.EmptyHospitals > 0).Select(column => column.Name)
+        var emptyColumns = counts.ListWatched().Where(column => column.EmptyHospitals > 0).Select(column => column.Name)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         var causes = new List<string>();
         if (counts.HospitalsExcluded > 0)
-            causes.Add($"The filter on {TruncatedList.Quote(_filtered)} selects no patient at some hospitals.");
+            causes.Add($"The filter on {TruncatedList.Quote(_filterColumns)} selects no patient at some hospitals.");
         foreach (var rule in counts.Losses.Where(loss => loss.Hospitals > 0).Select(loss => loss.Rule))
         {
-            var missing = rule.Keeps.Columns.RemoveAll(column => !empty.Contains(column));
-            var read = rule.Keeps.Columns.IsEmpty ? "" : $" (it reads {TruncatedList.Quote(rule.Keeps.Columns)})";
+            var missing = rule.Keeps.Columns.RemoveAll(column => !emptyColumns.Contains(column));
+            var columnsNote = rule.Keeps.Columns.IsEmpty
+                ? ""
+                : $" (it reads {TruncatedList.Quote(rule.Keeps.Columns)})";
             causes.Add(missing.IsEmpty
-                ? $"Some hospitals lose their patients to this rule: {Shorten(rule.Reason)}{read}."
+                ? $"Some hospitals lose their patients to this rule: {Shorten(rule.Reason)}{columnsNote}."
                 : $"Some hospitals have no value in {TruncatedList.Quote(missing)}.");
         }
         return causes.Count > 0
@@ -193,35 +198,35 @@ public sealed class CohortCountStage : IAnalysis
             : "Some hospitals have no patients, or hold all of them out.";
     }
 
-    private PatientCounts PublishPatients(CohortCounts counts, SmallCounts small)
+    private PatientCounts PublishPatients(CohortCounts counts, SmallCounts smallCounts)
     {
-        var leftOut = counts.Losses.Select(loss => PublishLoss(loss, small))
-            .Prepend(new LeftOutPatients("where", small.Round(counts.Excluded))).Where(one => one.Patients != 0);
-        PublishedCount? events = Selection.Event is null ? null : small.Round(counts.WithEvent);
+        var leftOut = counts.Losses.Select(loss => PublishLoss(loss, smallCounts))
+            .Prepend(new LeftOutPatients("where", smallCounts.Round(counts.Excluded))).Where(one => one.Patients != 0);
+        PublishedCount? events = Selection.Event is null ? null : smallCounts.Round(counts.WithEvent);
         var unused = counts.HeldOut + counts.Validation + counts.Excluded + counts.Losses.Sum(loss => loss.Patients);
-        var total = unused == 0 ? PublishedCount.Unrounded(counts.Used) : small.Round(counts.Used + unused);
-        return new PatientCounts(total, counts.Used, small.Round(counts.HeldOut), events, [.. leftOut])
+        var total = unused == 0 ? PublishedCount.Unrounded(counts.Used) : smallCounts.Round(counts.Used + unused);
+        return new PatientCounts(total, counts.Used, smallCounts.Round(counts.HeldOut), events, [.. leftOut])
         {
-            Validation = counts.Validation > 0 ? small.Round(counts.Validation) : null,
+            Validation = counts.Validation > 0 ? smallCounts.Round(counts.Validation) : null,
             Hospitals = counts.HospitalsWithPatients,
             Rows = counts.HasSeveralRows ? counts.Rows : null,
         };
     }
 
-    private LeftOutPatients PublishLoss(RuleLoss loss, SmallCounts small)
+    private LeftOutPatients PublishLoss(RuleLoss loss, SmallCounts smallCounts)
     {
         var columns = loss.Rule.Keeps.Columns;
         var label = string.Join(", ", columns.Select(new Labels(_job.Columns).Name).Except(columns));
-        return new(loss.Rule.Reason, small.Round(loss.Patients)) { Label = label.Length > 0 ? label : null };
+        return new(loss.Rule.Reason, smallCounts.Round(loss.Patients)) { Label = label.Length > 0 ? label : null };
     }
 
     private JobResult WarnOfLosses(JobResult result, CohortCounts counts)
     {
-        var small = new SmallCounts(_job.MinimumCount);
+        var smallCounts = new SmallCounts(_job.MinimumCount);
         foreach (var loss in counts.Losses.Where(loss => loss.LostRows > 0))
         {
-            var rows = small.WriteRounded(small.Round(loss.LostRows));
-            var patients = small.WriteRounded(small.Round(loss.PatientsWithLostRows));
+            var rows = smallCounts.WriteRounded(smallCounts.Round(loss.LostRows));
+            var patients = smallCounts.WriteRounded(smallCounts.Round(loss.PatientsWithLostRows));
             Warn(loss.Rule.Keeps, $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. "
                 + "Their other rows count, but an event in a lost row does not. This can bias the result.");
         }

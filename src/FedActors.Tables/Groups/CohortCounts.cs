@@ -7,16 +7,16 @@ using FedActors.Tables.Questions;
 namespace FedActors.Tables.Groups;
 
 /// <summary>What one rule for rows has left out.</summary>
-/// <param name="Patients">Those without a usable row.</param>
+/// <param name="Patients">The patients left without a usable row.</param>
 /// <param name="LostRows">The rows of patients who stay with other rows.</param>
-/// <param name="Hospitals">Those that it has left without a patient.</param>
+/// <param name="Hospitals">The hospitals left without a patient.</param>
 public sealed record RuleLoss(
     RowRule Rule, double Patients, double LostRows, double PatientsWithLostRows, double Hospitals);
 
 /// <summary>Who has a value in one watched column.</summary>
 /// <param name="Used">Its groups among the used patients.</param>
 /// <param name="Given">The candidates with a value, also if a rule leaves them out.</param>
-/// <param name="EmptyHospitals">Those that have candidates, but no value.</param>
+/// <param name="EmptyHospitals">The hospitals that have candidates, but no value.</param>
 public sealed record WatchedCounts(ColumnSizes Used, double Given, double EmptyHospitals)
 {
     public string Name => Used.Input.Name;
@@ -26,6 +26,7 @@ public sealed record WatchedCounts(ColumnSizes Used, double Given, double EmptyH
 /// begins with their sum. They hold no measurement. They count patients, unless their name says otherwise.</summary>
 public sealed class CohortCounts(Selection selection, double[] numbers)
 {
+    // The vector starts with these totals. The sections whose lengths depend on the selection follow.
     private const int LossesAt = 11;
 
     // Within the counts of one rule for rows.
@@ -34,16 +35,16 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     // Before the groups of one watched column.
     private const int CountsOfGiven = 2;
 
-    /// <summary>Those that the filter keeps.</summary>
+    /// <summary>The patients that the filter keeps.</summary>
     public double Selected => numbers[0];
 
-    /// <summary>Those that the filter excludes.</summary>
+    /// <summary>The patients that the filter excludes.</summary>
     public double Excluded => numbers[1];
 
-    /// <summary>Those that the filter keeps, and that are not held out.</summary>
+    /// <summary>The patients that the filter keeps, and that are not held out.</summary>
     public double Candidates => numbers[2];
 
-    /// <summary>Those with a row that the analysis uses.</summary>
+    /// <summary>The patients with a row that the analysis uses.</summary>
     public double Used => numbers[3];
 
     /// <summary>The rows that the analysis uses.</summary>
@@ -54,7 +55,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     public double WithEvent => numbers[5];
 
-    /// <summary>Those with a usable row that only tests a model.</summary>
+    /// <summary>The patients with a usable row that is reserved for evaluation.</summary>
     public double HeldOut => numbers[6];
 
     /// <summary>The hospitals in the sum.</summary>
@@ -72,10 +73,10 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public IEnumerable<RuleLoss> Losses => selection.RowRules.Zip(numbers[LossesAt..UncomputableAt].Chunk(CountsOfRule),
         (rule, lost) => new RuleLoss(rule, lost[LeftOutAt], lost[LostRowsAt], lost[WithLostRowsAt], lost[RemovedAt]));
 
-    /// <summary>For each needed value: those with a row that has all its columns, and yet no value.</summary>
+    /// <summary>For each needed value: the patients with a row that has all its columns, and yet no value.</summary>
     public double[] Uncomputable => numbers[UncomputableAt..WrongAt];
 
-    /// <summary>For each rule for values: those who break it.</summary>
+    /// <summary>For each rule for values: the patients who break it.</summary>
     public double[] Wrong => numbers[WrongAt..CellsAt];
 
     /// <inheritdoc cref="Selection.Further"/>
@@ -102,9 +103,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     internal static double[] Count(Selection selection, JobPatients patients)
     {
         var candidates = selection.ListCandidates(patients);
-        var tests = selection.ListHeldOut(patients);
+        var heldOut = selection.ListHeldOut(patients);
         var used = selection.Keep(candidates);
-        var selected = candidates.Count + tests.Count + patients.Validation.Count;
+        var selected = candidates.Count + heldOut.Count + patients.Validation.Count;
         var withEvent = selection.Event is null ? 0 : selection.Event.Filter(used).Count;
         var isExcluded = selected == 0 && patients.Excluded > 0;
         var watched = new double[selection.Watched.Length][];
@@ -113,9 +114,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         return
         [
             selected, patients.Excluded, candidates.Count, used.Count, used.Rows.Length, withEvent,
-            selection.Keep(tests).Count, 1, Math.Min(1, used.Count), isExcluded ? 1 : 0,
+            selection.Keep(heldOut).Count, 1, Math.Min(1, used.Count), isExcluded ? 1 : 0,
             selection.Keep(patients.Validation).Count,
-            .. CountLosses(selection, candidates, [tests, patients.Validation], isRemoved: used.Count == 0),
+            .. CountLosses(selection, candidates, [heldOut, patients.Validation], isRemoved: used.Count == 0),
             .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
             .. selection.ValueRules.Select(rule => rule.IsWrong.Filter(used).Count),
             .. CountGroupings(selection, used),
@@ -157,9 +158,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The patients of each group. The selection counts this grouping.</summary>
     public double[] Read(params Variable[] variables)
     {
-        var wanted = new Grouping("", variables);
-        var at = CellsAt + selection.Locate(wanted);
-        return numbers[at..(at + (int)wanted.Cells)];
+        var requested = new Grouping("", variables);
+        var at = CellsAt + selection.Locate(requested);
+        return numbers[at..(at + (int)requested.Cells)];
     }
 
     /// <summary>The levels of a category that patients have. As in R, a condition always has both.</summary>
@@ -185,12 +186,12 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             AddLosses(selection, records, counts);
         if (!isRemoved || candidates.Count == 0)
             return counts;
-        // A rule that no row keeps is the cause. Without such a rule, several have removed the hospital together.
-        var kept = selection.RowRules.Select(rule => selection.CountKept(candidates, rule)).ToList();
-        var hasSingleCause = kept.Contains(0);
-        for (var k = 0; k < kept.Count; k++)
+        // A rule that excludes every row is the cause. Without such a rule, several have removed the hospital together.
+        var keptCounts = selection.RowRules.Select(rule => selection.CountKept(candidates, rule)).ToList();
+        var hasSingleCause = keptCounts.Contains(0);
+        for (var k = 0; k < keptCounts.Count; k++)
         {
-            var isCause = hasSingleCause ? kept[k] == 0 : kept[k] < candidates.Count;
+            var isCause = hasSingleCause ? keptCounts[k] == 0 : keptCounts[k] < candidates.Count;
             counts[CountsOfRule * k + RemovedAt] = isCause ? 1 : 0;
         }
         return counts;
@@ -208,7 +209,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         }
     }
 
-    // The reasons are those of one patient's rows.
+    // For each row of one patient, reasons holds the index of the rule that excludes it, or -1 if the row is kept.
     private static void AddLosses(ReadOnlySpan<int> reasons, double[] counts)
     {
         var min = int.MaxValue;
@@ -250,8 +251,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         var column = selection.Watched[index];
         var groups = ColumnSizes.Count(column, used);
         var hasLosses = used.Rows.Length < candidates.Rows.Length;
-        var given = ColumnSizes.Read(column, hasLosses ? ColumnSizes.Count(column, candidates) : groups).Known;
-        return [given, given == 0 && candidates.Count > 0 ? 1 : 0, .. groups];
+        var patientsWithValue = ColumnSizes.Read(column, hasLosses ? ColumnSizes.Count(column, candidates) : groups)
+            .Known;
+        return [patientsWithValue, patientsWithValue == 0 && candidates.Count > 0 ? 1 : 0, .. groups];
     }
 
     private static double CountUncomputable(PatientRecords records, Expression expression)

@@ -19,12 +19,10 @@ public enum GroupRole
     Counted,
 }
 
-/// <summary>
-/// The groups of patients that an outcome or a term tells apart: all combinations of its variables' classes. The
-/// classes of a category are its levels, and those of a spline lie between its knots. A number has the classes "not 1"
-/// and "not 0". For yes and no, these are the two sides. A number with two other declared values has those instead of 0
-/// and 1. Otherwise they show if only a few patients differ from 0.
-/// </summary>
+/// <summary>The cross-classification of patients by the variables of an outcome or a term, used to find small groups. A
+/// category has a class for each level, and a spline for each interval between knots. A number has two overlapping
+/// classes, "not the high value" and "not the low value" (see <see cref="FindSides"/>). They reveal when all but a few
+/// patients share the same value.</summary>
 /// <param name="Key">The key of the job that asks for these groups.</param>
 public sealed record Grouping(string Key, params Variable[] Variables)
 {
@@ -53,18 +51,15 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         string.Join(
             '\n', Variables.Select(variable => string.Join('\t', variable.Value.Levels.Prepend(variable.Name))));
 
-    /// <summary>The two values whose patients the classes of a number tell apart: its only two, or the ends of a range
-    /// above 0, or else 0 and 1.</summary>
+    /// <summary>The low and high value that define a number's two classes: its only two possible values, or else the
+    /// ends of a positive range, or else 0 and 1.</summary>
     public static ValueRange FindSides(Variable variable)
     {
         var number = variable.Value;
-        if (FindOnlyValues(number) is { } both)
-            return both;
-        return number.Range is
-        {
-            Low: > 0,
-            Width: > 0 and < double.PositiveInfinity
-        } ? number.Range : ValueRange.YesOrNo;
+        if (FindOnlyValues(number) is { } onlyValues)
+            return onlyValues;
+        var isPositiveAndBounded = number.Range is { Low: > 0, Width: > 0 and < double.PositiveInfinity };
+        return isPositiveAndBounded ? number.Range : ValueRange.YesOrNo;
     }
 
     private static ValueRange? FindOnlyValues(Expression number) =>
@@ -77,10 +72,10 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     {
         if (variable.HasLevels)
             return value > 0 ? (int)value : 0;
-        var below = 0;
+        var knotsBelow = 0;
         foreach (var knot in variable.Spline!.InnerKnots)
-            below += knot < value ? 1 : 0;
-        return below;
+            knotsBelow += knot < value ? 1 : 0;
+        return knotsBelow;
     }
 
     internal static int CountClasses(Variable variable) =>

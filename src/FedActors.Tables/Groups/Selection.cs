@@ -15,36 +15,36 @@ namespace FedActors.Tables.Groups;
 /// <summary>The job ends if the condition is true for a row that it uses.</summary>
 public sealed record ValueRule(Expression IsWrong, Fault Fault);
 
-/// <summary>Counts of an analysis's own in the first sum.</summary>
+/// <summary>Analysis-specific counts that are appended to the first secure sum.</summary>
 /// <param name="Count">Gets the used records of one hospital.</param>
 public sealed record ExtraCounts(int Length, Func<PatientRecords, double[]> Count);
 
 /// <summary>Changes a job after a count, or returns the same object.</summary>
 public delegate ModelChanges PlanRevision(CohortCounts counts, ModelChanges before, int minimum);
 
-/// <summary>Which of the filtered rows an analysis uses, and which groups of patients its sums tell apart. As in R, a
-/// row needs a value in every expression.</summary>
+/// <summary>Defines which of the filtered rows an analysis uses, and which groups of patients the first secure sum
+/// counts. As in R's complete-case analysis, a row needs a value in every required expression.</summary>
 public sealed class Selection
 {
     // A category with more values holds names or codes. The checks only count who has a value in it.
     private const int MaxWatchedLevels = 50;
 
     private readonly List<Expression> _needed = [];
-    private readonly List<Expression> _read = [];
+    private readonly List<Expression> _accessed = [];
     private readonly HashSet<string> _categories = [];
     private readonly List<RowRule> _rowRules = [];
     private readonly List<ValueRule> _valueRules = [];
     private readonly List<Grouping> _groupings = [];
-    private readonly HashSet<string> _counted = [];
-    private readonly Dictionary<string, int> _places = [];
+    private readonly HashSet<string> _countedGroupingKeys = [];
+    private readonly Dictionary<string, int> _cellOffsets = [];
 
-    // A selection belongs to one job, and each of these entries ends with its key.
-    private readonly ConditionalWeakTable<PatientRecords, FilteredRows> _judged = [];
+    // Caches for one job. An entry is collected together with its key.
+    private readonly ConditionalWeakTable<PatientRecords, FilteredRows> _filteredRows = [];
     private readonly ConditionalWeakTable<JobPatients, PatientRecords> _withHeldOut = [];
     private readonly ConditionalWeakTable<JobPatients, double[]> _counts = [];
 
     private RowRule? _hospitalRule;
-    private int _leastAtHospital;
+    private int _minPatientsPerHospital;
 
     public IReadOnlyList<Expression> Needed => _needed;
 
@@ -96,7 +96,7 @@ public sealed class Selection
     /// <summary>Every column of values that the job reads, as the dictionary declares it.</summary>
     public ImmutableArray<DeclaredColumn> Watched { get; private set; } = [];
 
-    public ImmutableArray<string> Columns => [.. _read.SelectMany(value => value.Columns).Distinct()];
+    public ImmutableArray<string> Columns => [.. _accessed.SelectMany(value => value.Columns).Distinct()];
 
     /// <summary>The <see cref="RowRule.Reason"/> for the rows that lack a needed value.</summary>
     public static string DescribeMissing(Expression value) => value.Reason ?? $"no value in '{value.Name}'";
@@ -119,7 +119,7 @@ public sealed class Selection
     public void Read(string key, Expression value)
     {
         ParsingBudget.Check();
-        _read.Add(value);
+        _accessed.Add(value);
         // One text can be a number in one place of a job, and a category in another.
         if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
             Refuse(value.Test(level => level == Expression.NoLevel), key,
@@ -155,17 +155,17 @@ public sealed class Selection
             return;
         }
         Count(grouping with { Role = GroupRole.Levels });
-        var small = changes.ListLeftOut(LeftOutLevels.WholeJob, value.Name);
-        if (small.Count > 0)
-            LeaveOutLevels(value, small);
+        var smallLevels = changes.ListLeftOut(LeftOutLevels.WholeJob, value.Name);
+        if (smallLevels.Count > 0)
+            LeaveOutLevels(value, smallLevels);
     }
 
     /// <summary>Leaves out the rows that have one of these small levels of a category.</summary>
-    public void LeaveOutLevels(Expression value, IReadOnlyList<string> small)
+    public void LeaveOutLevels(Expression value, IReadOnlyList<string> smallLevels)
     {
-        var places = small.Select(double (name) => value.Levels.IndexOf(name)).ToHashSet();
-        var isKept = Expression.Combine(ValueKind.Condition, level => places.Contains(level[0]) ? 0 : 1, value);
-        Keep($"a small level of '{value.Name}' ({TruncatedList.Quote(small)})", isKept);
+        var levelIndices = smallLevels.Select(double (name) => value.Levels.IndexOf(name)).ToHashSet();
+        var isKept = Expression.Combine(ValueKind.Condition, level => levelIndices.Contains(level[0]) ? 0 : 1, value);
+        Keep($"a small level of '{value.Name}' ({TruncatedList.Quote(smallLevels)})", isKept);
     }
 
     /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
@@ -198,13 +198,14 @@ public sealed class Selection
         _rowRules.Add(new RowRule($"'{start.Name}' is not before '{time.Name}'", isAtRisk, Warns: true));
     }
 
+    /// <summary>Adds a rule that excludes the rows for which the condition is not true.</summary>
     public void Keep(string reason, Expression condition, bool warns = false) =>
         _rowRules.Add(new RowRule(reason, condition, warns));
 
     /// <summary>Leaves out the patients of each hospital at which the other rules keep only a small group.</summary>
     public void LeaveOutSmallHospitals(int minimum)
     {
-        _leastAtHospital = minimum;
+        _minPatientsPerHospital = minimum;
         _hospitalRule = new RowRule($"their hospital has fewer than {minimum} usable patients",
             Expression.Combine(ValueKind.Condition, _ => 1), Warns: true)
         {
@@ -223,6 +224,7 @@ public sealed class Selection
             .Select(column => column.Values.Length <= MaxWatchedLevels ? column : column with { Values = [] }),
     ];
 
+    /// <summary>Adds a rule that ends the job if the condition is true for any used row.</summary>
     public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
         new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, UntrustedText.Safe(what), $"job.{key}", fix)));
 
@@ -238,21 +240,21 @@ public sealed class Selection
     public void Count(Grouping grouping)
     {
         ParsingBudget.Check();
-        // Each key counts for itself, because it loses its terms alone.
-        if (!_counted.Add($"{grouping.Key} {grouping.Role} {grouping.Signature}"))
+        // Groupings are counted per settings key, because each formula drops its small terms independently.
+        if (!_countedGroupingKeys.Add($"{grouping.Key} {grouping.Role} {grouping.Signature}"))
             return;
         if (Cells + grouping.Cells > MaxCells)
             throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
                 $"The formula divides the patients into more than {MaxCells} groups.", $"job.{grouping.Key}",
                 "Use fewer interactions, or categories with fewer values."));
         _groupings.Add(grouping);
-        _places.TryAdd(grouping.Signature, Cells);
+        _cellOffsets.TryAdd(grouping.Signature, Cells);
         Cells += (int)grouping.Cells;
     }
 
-    /// <summary>The place of a grouping's first group among all <see cref="Cells"/>.</summary>
+    /// <summary>The index of a grouping's first group among all <see cref="Cells"/>.</summary>
     /// <exception cref="InvalidOperationException">The selection does not count these groups.</exception>
-    public int Locate(Grouping grouping) => _places.TryGetValue(grouping.Signature, out var index)
+    public int Locate(Grouping grouping) => _cellOffsets.TryGetValue(grouping.Signature, out var index)
         ? index
         : throw new InvalidOperationException($"The first sum has not counted '{grouping.Name}'.");
 
@@ -267,7 +269,7 @@ public sealed class Selection
         return _withHeldOut.GetValue(patients, all => PatientRecords.All([all.Train, all.Test]));
     }
 
-    /// <summary>The rows that the filter has kept, and that only test a model.</summary>
+    /// <summary>The rows that the filter has kept, and that are reserved for evaluation.</summary>
     public PatientRecords ListHeldOut(JobPatients patients) =>
         UsesHeldOut ? new PatientRecords(patients.Test.Table, [], []) : patients.Test;
 
@@ -277,7 +279,7 @@ public sealed class Selection
     /// <summary>One hospital's <see cref="CohortCounts"/>. All sums of a job share them, so add no group afterwards.
     /// </summary>
     public double[] CountPatients(JobPatients patients) =>
-        [.. _counts.GetValue(patients, own => CohortCounts.Count(this, own))];
+        [.. _counts.GetValue(patients, hospitalPatients => CohortCounts.Count(this, hospitalPatients))];
 
     /// <summary>The patients whom one rule alone would keep.</summary>
     public int CountKept(PatientRecords records, RowRule rule)
@@ -298,15 +300,16 @@ public sealed class Selection
     /// <inheritdoc cref="FilteredRows.Reasons"/>
     internal int[]? ListReasons(PatientRecords records) => Judge(records).Reasons;
 
-    private FilteredRows Judge(PatientRecords records) => _judged.GetValue(records, all =>
+    private FilteredRows Judge(PatientRecords records) => _filteredRows.GetValue(records, all =>
     {
-        var judged = FilteredRows.Judge(all, _rowRules);
-        if (_hospitalRule is null || !new SmallCounts(_leastAtHospital).IsSmall(judged.Kept.Count))
-            return judged;
-        return judged.LeaveOutAll(_rowRules.IndexOf(_hospitalRule));
+        var filtered = FilteredRows.Judge(all, _rowRules);
+        if (_hospitalRule is null || !new SmallCounts(_minPatientsPerHospital).IsSmall(filtered.Kept.Count))
+            return filtered;
+        return filtered.LeaveOutAll(_rowRules.IndexOf(_hospitalRule));
     });
 
-    // A value that arithmetic has lost is no missing value.
+    // Creates the condition that keeps a row: the value exists, or one of its columns is missing and will be imputed. A
+    // value that is undefined for another reason, such as log(0), excludes the row.
     private Expression TestPresence(Expression value)
     {
         var missing = Imputed.Where(column => value.Columns.Contains(column.Name)).Select(Expression.Read);

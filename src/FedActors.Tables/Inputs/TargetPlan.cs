@@ -13,23 +13,26 @@ public sealed record TargetPlan
 
     public string Event { get; init; } = "";
 
+    /// <summary>For a survival target: the column with the entry time; null if all rows are at risk from time
+    /// 0.</summary>
     public string? Start { get; init; }
 
-    /// <summary>Null until the target's column is known. Only perceptrons and programs have a choice.</summary>
+    /// <summary>Null until the target's column is known. Only perceptrons and scripts have a choice.</summary>
     public OutcomeKind? Kind { get; init; }
 
     /// <summary>For <see cref="OutcomeKind.Labels"/>: the column of each label.</summary>
     public ImmutableArray<string> Classes { get; init; } = [];
 
+    /// <summary>A numeric target is standardised as (value - Centre) / Scale. Null until these are known.</summary>
     public double? Centre { get; init; }
 
     public double? Scale { get; init; }
 
-    /// <summary>Whether the model gives the logarithm of the expected number, as one of counts does.</summary>
+    /// <summary>Whether the model predicts the logarithm of the mean, as a model of counts does.</summary>
     public bool HasLogLink { get; init; }
 
-    /// <summary>A target of yes and no: the share of positive training records, to two digits. Null if no statistics
-    /// ran, or if the job has noise.</summary>
+    /// <summary>For a binary target: the prevalence among the training records, to two digits. Null if it was not
+    /// computed, or if the job uses differential privacy.</summary>
     public double? Share { get; init; }
 
     /// <summary>The declared unit of a number, or of the time until an event; null if there is none.</summary>
@@ -54,7 +57,8 @@ public sealed record TargetPlan
     public DeclaredColumn AsInput() =>
         new(Column, Classes.IsEmpty ? ColumnType.Number : ColumnType.Category) { Values = Classes };
 
-    /// <summary>Whether the job's statistics have nothing left to decide.</summary>
+    /// <summary>Whether the kind, the classes and the scaling are all known, so that no sum needs to determine
+    /// them.</summary>
     [JsonIgnore]
     public bool IsDecided => Kind switch
     {

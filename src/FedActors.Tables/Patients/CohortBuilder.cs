@@ -1,6 +1,6 @@
-//  Who trains, who tests, and in which order
+//  The split into training and held-out patients, and the order of the rows
 //      Each decision depends on one patient alone. All rows of a patient are on one side, also if the patient appears
-//      at several hospitals: if one row only tests, all do.
+//      at several hospitals: if one row is held out, all are.
 //  Order:    patients by the hash of their id, and rows by the hash of their values. So the order of the rows in a
 //            file, or of a database's answer, never changes a model, and a simulation trains the same model as a
 //            federation.
@@ -14,40 +14,41 @@ using FedActors.Tables.Faults;
 namespace FedActors.Tables.Patients;
 
 /// <summary>Makes one <see cref="Cohort"/>. The parameters are those of <see cref="Cohort.Of"/>.</summary>
-internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout holdout, string where, bool isFold)
+internal sealed class CohortBuilder(
+    Table table, HospitalId? localHospital, KeyedHoldout holdout, string where, bool isFold)
 {
-    private const double Largest = Cohort.MaxValue;
+    private const double MaxMagnitude = Cohort.MaxValue;
 
     private readonly PatientRoles _roles = new(table, where);
     private readonly CohortNotes _notes = new(table);
     private int[] _patientOf = [];
-    private int _patients;
+    private int _patientCount;
 
     // A hash of each row; null if the ids already tell the order.
     private UInt128[]? _rowKeys;
 
     public Cohort Build()
     {
-        var hospitals = only is { } own ? [own] : ReadHospitals();
+        var hospitals = localHospital is { } hospitalId ? [hospitalId] : ReadHospitals();
         CheckNumbers();
-        Identify();
+        AssignRowsToPatients();
         var orderKeys = _rowKeys?.ToArray();
-        var copies = _roles.PatientColumn is null ? RowHashes.TellApart(_rowKeys!, HospitalAt) : 0;
+        var copies = _roles.PatientColumn is null ? RowHashes.TellApart(_rowKeys!, GetHospitalIndex) : 0;
         _notes.CheckCopies(copies);
-        if (_patients < table.Rows)
+        if (_patientCount < table.Rows)
             _notes.CheckRecords(_rowKeys!, _patientOf);
-        var isTested = ChooseTested();
-        if (only is null)
-            _notes.CheckShared(_patientOf, _patients, HospitalAt, hospitals);
+        var isHeldOutPatient = ChooseHeldOutPatients();
+        if (localHospital is null)
+            _notes.CheckShared(_patientOf, _patientCount, GetHospitalIndex, hospitals);
         _notes.CheckSpellings(_roles.PatientColumn);
-        // The order of the training rows must not depend on which of several equal rows only tests.
+        // The order of the training rows must not depend on which of several equal rows is held out.
         if (copies > 0)
-            RowHashes.TellApart(orderKeys!, row => 2 * HospitalAt(row) + (isTested[row] ? 1 : 0));
-        return Divide(hospitals, isTested, orderKeys);
+            RowHashes.TellApart(orderKeys!, row => 2 * GetHospitalIndex(row) + (isHeldOutPatient[row] ? 1 : 0));
+        return SplitByHospital(hospitals, isHeldOutPatient, orderKeys);
     }
 
     // -1 for a row without a hospital.
-    private int HospitalAt(int row) => only is not null ? 0 : _roles.HospitalColumn!.Code(row);
+    private int GetHospitalIndex(int row) => localHospital is not null ? 0 : _roles.HospitalColumn!.Code(row);
 
     private HospitalId[] ReadHospitals()
     {
@@ -67,18 +68,18 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
 
     private void CheckNumbers()
     {
-        var fault = table.Columns.AsParallel().AsOrdered().Select(FaultOf).FirstOrDefault(one => one is not null);
+        var fault = table.Columns.AsParallel().AsOrdered().Select(FindFault).FirstOrDefault(one => one is not null);
         if (fault is not null)
             throw new FaultException(fault);
 
-        Fault? FaultOf(Column column)
+        Fault? FindFault(Column column)
         {
             if (PatientRoles.IsRole(column.Name) || column.HoldsWords
-                || column.Range(table.Rows) is ( >= -Largest, <= Largest))
+                || column.Range(table.Rows) is ( >= -MaxMagnitude, <= MaxMagnitude))
                 return null;
             for (var row = 0; row < table.Rows; row++)
             {
-                if (Math.Abs(column.Number(row)) > Largest)
+                if (Math.Abs(column.Number(row)) > MaxMagnitude)
                     return new Fault(AnalysisFaults.NotANumber,
                         $"'{column.Name}' has a value that is infinite or larger than any measurement"
                             + (_roles.HospitalColumn?.Text(row) is { } hospital ? $", at hospital {hospital}." : "."),
@@ -90,33 +91,33 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         }
     }
 
-    private void Identify()
+    private void AssignRowsToPatients()
     {
         _patientOf = new int[table.Rows];
         for (var row = 0; row < _patientOf.Length; row++)
             _patientOf[row] = _roles.PatientColumn?.Code(row) ?? row;
-        _patients = _roles.PatientColumn?.Words.Length ?? table.Rows;
-        if (_roles.PatientColumn is null || _patients < table.Rows)
+        _patientCount = _roles.PatientColumn?.Words.Length ?? table.Rows;
+        if (_roles.PatientColumn is null || _patientCount < table.Rows)
             _rowKeys = RowHashes.OfRows(table);
     }
 
     // For each patient, whether she is held out.
-    private bool[] ChooseTested()
+    private bool[] ChooseHeldOutPatients()
     {
-        var tests = new bool[_patients];
-        var trains = new bool[_patients];
-        var isHeldOut = ReadHoldout();
+        var hasHeldOutRow = new bool[_patientCount];
+        var hasTrainingRow = new bool[_patientCount];
+        var isHeldOut = CreateHoldoutPredicate();
         for (var row = 0; row < table.Rows; row++)
         {
-            var isTest = HospitalAt(row) < 0 && !isFold || isHeldOut(row);
-            (isTest ? tests : trains)[_patientOf[row]] = true;
+            var isHeldOutRow = GetHospitalIndex(row) < 0 && !isFold || isHeldOut(row);
+            (isHeldOutRow ? hasHeldOutRow : hasTrainingRow)[_patientOf[row]] = true;
         }
-        _notes.CheckSides(tests, trains);
-        return tests;
+        _notes.CheckSides(hasHeldOutRow, hasTrainingRow);
+        return hasHeldOutRow;
     }
 
     // Says for a row whether it is held out.
-    private Func<int, bool> ReadHoldout()
+    private Func<int, bool> CreateHoldoutPredicate()
     {
         // This saves a keyed hash of each patient.
         if (holdout.Share == 0)
@@ -127,32 +128,34 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         return row => isHeldOut[_patientOf[row]];
     }
 
-    private Cohort Divide(HospitalId[] hospitals, bool[] isTested, UInt128[]? orderKeys)
+    private Cohort SplitByHospital(HospitalId[] hospitals, bool[] isHeldOutPatient, UInt128[]? orderKeys)
     {
-        // Names of patients and places leave the table here. No job can ask for them.
+        // Remove the columns that identify patients and hospitals, so that no job can read them.
         var content = table with
         {
             Columns = [.. table.Columns.Where(column => !PatientRoles.IsRole(column.Name))],
             PatientHashes = new Lazy<ulong[]>(HashPatients),
             ValidationHashes = new Lazy<byte[]>(() => HashForValidation(orderKeys)),
         };
-        var sets = new List<int>[hospitals.Length + 1, 2];
+        // Indexed by [hospital + 1, 0 for training or 1 for held out]. The first index is 0 for rows without a
+        // hospital.
+        var rowSets = new List<int>[hospitals.Length + 1, 2];
         for (var row = 0; row < table.Rows; row++)
-            (sets[HospitalAt(row) + 1, isTested[_patientOf[row]] ? 1 : 0] ??= []).Add(row);
+            (rowSets[GetHospitalIndex(row) + 1, isHeldOutPatient[_patientOf[row]] ? 1 : 0] ??= []).Add(row);
         var sorted = new PatientRecords[hospitals.Length, 2];
-        Parallel.For(0, sorted.Length, k => sorted[k / 2, k % 2] = Sort(content, sets[k / 2 + 1, k % 2], orderKeys));
+        Parallel.For(0, sorted.Length, k => sorted[k / 2, k % 2] = Sort(content, rowSets[k / 2 + 1, k % 2], orderKeys));
         var records = hospitals.Select((one, h) => new HospitalRecords(one, sorted[h, 0], sorted[h, 1])).ToList();
         _notes.CheckTraining(records);
-        var training = records.Where(Stays).OrderBy(one => one.Hospital).ToImmutableArray();
+        var training = records.Where(IsRetained).OrderBy(one => one.Hospital).ToImmutableArray();
         if (training.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
                 "Check the columns hospital and held_out: a patient trains if the hospital is not NULL and held_out is "
                     + "false."));
-        var others = sets[0, 1] ?? [];
-        others.AddRange(records.Where(one => !Stays(one)).SelectMany(empty => empty.Test.Rows));
-        return new Cohort(training, Sort(content, isFold ? [] : others, orderKeys), content)
+        var externalTestRows = rowSets[0, 1] ?? [];
+        externalTestRows.AddRange(records.Where(one => !IsRetained(one)).SelectMany(empty => empty.Test.Rows));
+        return new Cohort(training, Sort(content, isFold ? [] : externalTestRows, orderKeys), content)
         {
-            Patients = _patients,
+            Patients = _patientCount,
             PatientOf = _patientOf,
             PatientIds = _roles.PatientColumn,
             Places = _roles.HeldOutColumn is null ? new Lazy<double[]>(PlaceRows) : null,
@@ -160,9 +163,11 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         };
     }
 
-    // The job chooses the held-out share. A node's refusal would reveal something about the patients.
-    private bool Stays(HospitalRecords one) =>
-        one.Train.Rows.Length > 0 || only is not null && _roles.HeldOutColumn is null && holdout.Share is not null;
+    // Whether a hospital stays in the cohort. A node stays even if the job's random split leaves it no training rows,
+    // because a refusal would reveal something about its patients.
+    private bool IsRetained(HospitalRecords one) =>
+        one.Train.Rows.Length > 0
+            || localHospital is not null && _roles.HeldOutColumn is null && holdout.Share is not null;
 
     private PatientRecords Sort(Table content, List<int>? rows, UInt128[]? orderKeys)
     {
@@ -191,8 +196,9 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         return Array.ConvertAll(_patientOf, patient => patientHashes[patient]);
     }
 
-    // They need no secret, because no job with differential privacy for patients has validation patients. So a node
-    // draws the same lots as a simulation. The lowest byte of a hash says nothing about the order of the patients.
+    // The validation split uses an unkeyed hash, so that a node and a simulation choose the same patients. This is safe
+    // because jobs with patient-level differential privacy have no validation patients. The lowest byte of the hash is
+    // independent of the order of the patients.
     private byte[] HashForValidation(UInt128[]? orderKeys)
     {
         if (_roles.PatientColumn is not { } ids)

@@ -11,18 +11,18 @@ internal sealed class CohortNotes(Table table)
     private const int MaxNamed = 10;
 
     // Fewer equal rows can be chance.
-    private const int Enough = 20;
+    private const int MinRepeats = 20;
 
     private readonly List<string> _notes = [];
 
     /// <summary>The notes about the table's columns, and then those of the checks.</summary>
     public ImmutableArray<string> ToList()
     {
-        var ofColumns = table.Columns.AsParallel().AsOrdered()
+        var columnNotes = table.Columns.AsParallel().AsOrdered()
             .Select(column => (column.Name, Advice: ColumnChecks.PointsAdvice(column, table)))
             .Where(one => one.Advice is not null)
             .Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}");
-        return [.. ofColumns, .. table.Notes, .. _notes];
+        return [.. columnNotes, .. table.Notes, .. _notes];
     }
 
     public void CheckHospitals(Column column)
@@ -39,7 +39,7 @@ internal sealed class CohortNotes(Table table)
     /// <param name="copies">The rows that equal another row of their hospital, in a table without ids.</param>
     public void CheckCopies(int copies)
     {
-        if (copies > table.Rows / 50 && copies > Enough + 10 * CopiesByChance())
+        if (copies > table.Rows / 50 && copies > MinRepeats + 10 * EstimateChanceDuplicates())
             _notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
                 + "If these patients were exported twice, write: SELECT DISTINCT.");
     }
@@ -48,40 +48,41 @@ internal sealed class CohortNotes(Table table)
     public void CheckRecords(UInt128[] rowKeys, int[] patientOf)
     {
         var repeated = table.Rows - rowKeys.Zip(patientOf).Distinct().Count();
-        if (repeated > Enough && repeated > table.Rows / 20)
+        if (repeated > MinRepeats && repeated > table.Rows / 20)
             _notes.Add(
                 $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts "
                 + "several times in the model. If a join or the export has repeated the rows, write: SELECT DISTINCT.");
         var largest = patientOf.CountBy(patient => patient).Select(one => one.Value).OrderDescending().Take(2).ToList();
-        if (largest is [>= Enough and var max, var next] && max > 10 * next)
+        if (largest is [>= MinRepeats and var max, var next] && max > 10 * next)
             _notes.Add($"One id in the column patient has {max:#,0} records, and no other has more than {next:#,0}. "
                 + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
     }
 
     /// <summary>Both arrays have one entry for each patient.</summary>
-    public void CheckSides(bool[] tests, bool[] trains)
+    public void CheckSides(bool[] hasHeldOutRow, bool[] hasTrainingRow)
     {
-        var both = Enumerable.Range(0, tests.Length).Count(patient => tests[patient] && trains[patient]);
+        var both = Enumerable.Range(0, hasHeldOutRow.Length)
+            .Count(patient => hasHeldOutRow[patient] && hasTrainingRow[patient]);
         if (both > 0)
             _notes.Add($"{both:#,0} patients have records for training and records for testing. "
                 + "All of their records only test, so that no patient is on both sides.");
     }
 
-    /// <param name="hospitalAt">A row's place in <paramref name="hospitals"/>; -1 if it has no hospital.</param>
-    public void CheckShared(int[] patientOf, int patients, Func<int, int> hospitalAt, HospitalId[] hospitals)
+    /// <param name="getHospitalIndex">A row's index in <paramref name="hospitals"/>; -1 if it has no hospital.</param>
+    public void CheckShared(int[] patientOf, int patients, Func<int, int> getHospitalIndex, HospitalId[] hospitals)
     {
-        var isShared = AtSeveralHospitals(patientOf, patients, hospitalAt);
+        var isShared = FindPatientsAtSeveralHospitals(patientOf, patients, getHospitalIndex);
         var shared = isShared.AsSpan().Count(true);
         if (shared > patients / 2)
             _notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, "
                 + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
         else if (shared > 0)
             _notes.Add($"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains "
-                + $"or tests everywhere. {string.Join(' ', SharedByHospital().Take(MaxNamed))}");
+                + $"or tests everywhere. {string.Join(' ', DescribeSharedPatients().Take(MaxNamed))}");
 
         // Names rows instead of patients, because the report repeats the notes.
-        IEnumerable<string> SharedByHospital() => Enumerable.Range(0, table.Rows)
-            .Where(row => isShared[patientOf[row]] && hospitalAt(row) >= 0).GroupBy(hospitalAt)
+        IEnumerable<string> DescribeSharedPatients() => Enumerable.Range(0, table.Rows)
+            .Where(row => isShared[patientOf[row]] && getHospitalIndex(row) >= 0).GroupBy(getHospitalIndex)
             .Select(rows => $"At {hospitals[rows.Key]}: {rows.DistinctBy(row => patientOf[row]).Count():#,0}, "
                 + $"the first in row {rows.First() + 1:#,0} of the query.");
     }
@@ -93,9 +94,10 @@ internal sealed class CohortNotes(Table table)
         if (ids is not { Words: { Length: <= MaxSpellings } words })
             return;
         var people = words.Select(id => id.TrimStart('0')).Distinct(StringComparer.OrdinalIgnoreCase).Count();
-        var twins = words.Length - people;
-        if (twins > 0)
-            _notes.Add($"{twins:#,0} ids in the column patient differ from another one only in upper and lower case, "
+        var nearDuplicates = words.Length - people;
+        if (nearDuplicates > 0)
+            _notes.Add(
+                $"{nearDuplicates:#,0} ids in the column patient differ from another one only in upper and lower case, "
                 + "or in zeros at the front. "
                 + "If they mean the same person, write for example: ltrim(lower(id), '0') AS patient.");
     }
@@ -107,27 +109,32 @@ internal sealed class CohortNotes(Table table)
             _notes.Add(HospitalChecks.ExplainIdle(idle, "held out"));
     }
 
-    private static bool[] AtSeveralHospitals(int[] patientOf, int patients, Func<int, int> hospitalAt)
+    private static bool[] FindPatientsAtSeveralHospitals(int[] patientOf, int patients, Func<int, int> getHospitalIndex)
     {
-        var firstOf = new int[patients];
+        var firstHospital = new int[patients];
         var isAtSeveral = new bool[patients];
         for (var row = 0; row < patientOf.Length; row++)
         {
-            ref var first = ref firstOf[patientOf[row]];
-            var hospital = hospitalAt(row) + 2;                                 // 1: no hospital; 0: not seen yet
+            ref var first = ref firstHospital[patientOf[row]];
+            var hospital = getHospitalIndex(row) + 2;                                 // 1: no hospital; 0: not seen yet
             isAtSeveral[patientOf[row]] |= first != 0 && first != hospital;
             first = hospital;
         }
         return isAtSeveral;
     }
 
-    // How many rows would be equal to another one if columns had nothing to do with each other. The first rows decide.
-    private double CopiesByChance()
+    // The expected number of equal pairs of rows if the columns were independent, estimated from the first 1,000 rows.
+    private double EstimateChanceDuplicates()
     {
         var rows = Math.Min(table.Rows, 1000);
-        return table.Columns.Where(column => !PatientRoles.IsRole(column.Name))
-            .Aggregate(0.5 * table.Rows * table.Rows, (pairs, column) =>
-                pairs * Enumerable.Range(0, rows).CountBy(row => column.IsText ? column.Code(row) : column.Number(row))
-                    .Sum(one => (double)one.Value * one.Value) / rows / rows);
+        var pairs = 0.5 * table.Rows * table.Rows;
+        foreach (var column in table.Columns.Where(column => !PatientRoles.IsRole(column.Name)))
+        {
+            var matchingPairs = Enumerable.Range(0, rows)
+                .CountBy(row => column.IsText ? column.Code(row) : column.Number(row))
+                .Sum(count => (double)count.Value * count.Value);
+            pairs = pairs * matchingPairs / rows / rows;
+        }
+        return pairs;
     }
 }

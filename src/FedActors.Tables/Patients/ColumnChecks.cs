@@ -21,6 +21,7 @@ namespace FedActors.Tables.Patients;
 /// <summary>Finds columns that would ruin a model, and says why.</summary>
 public static partial class ColumnChecks
 {
+    // Matches 2024-03-31, 31.3.2024 and 31MAR2024, each with an optional time.
     [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4}|\d\d[A-Z]{3}\d{4})([ T]\d.*)?$")]
     private static partial Regex WholeDate();
 
@@ -29,39 +30,43 @@ public static partial class ColumnChecks
         ^((first|last|middle|sur|fore|given|family|full|maiden|patient|pat|patienten|vor|nach|familien)[ _.-]*)?name$
         |^(nom|pr[eé]nom|apellidos?|cognome)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
+    // Matches column names such as name, last_name, Vorname and cognome.
     private static partial Regex NameOfPerson();
 
+    // Matches column names such as case_id, Fall-Nr and recordId.
     [GeneratedRegex(@"(?i:[ _.-](id|nr))$|\p{Ll}(I[Dd]|Nr)$")]
     private static partial Regex NameOfId();
 
+    // Matches column names such as censored, os_cnsr and zensiert, but not not_censored.
     [GeneratedRegex("(^|(?<!not|non)[_ .])(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
     private static partial Regex NameOfCensoring();
 
-    // Names such as relapse_free_survival or dead_or_alive usually have 1 for the event.
+    // Matches alive, is_survivor and event_free. It skips relapse_free_survival and dead_or_alive, where 1 usually is
+    // the event.
     [GeneratedRegex("(free|frei)$|^(is_?)?(alive|survived|survivor)$", RegexOptions.IgnoreCase)]
     private static partial Regex NameOfSurvivor();
 
-    // An item of a SELECT that at most changes the type of a column, up to the item's AS.
+    // Matches a SELECT item that at most casts a column, up to its AS: "SELECT t.died " or ", CAST(died AS INT) ".
     private const string PlainColumn =
         @"(SELECT|[,(])\s*((TRY_)?CAST\s*\(\s*)?(\w+\.)?""?(?<column>\w+)""?(\s*::\s*\w+|\s+AS\s+\w+\s*\))?\s+";
 
     // With fewer records, chance can make any column look suspicious.
-    private const int Enough = 20;
+    private const int MinRecords = 20;
 
     // By chance, n whole numbers in a range of n * n / 20 all differ once in 22,000 columns.
-    private const double Different = 20;
+    private const double IdRangeDivisor = 20;
 
-    // Months and days of the same time have this share of their variance in common, also if months have one decimal.
-    private const double OnLine = 0.999;
+    // The R² above which two columns count as the same quantity in other units, such as days and rounded months.
+    private const double MinRSquared = 0.999;
 
-    private const int Glance = 1000;
+    private const int SampleSize = 1000;
 
-    private const string NumberOfPerson =
+    private const string PatientIdWarning =
         "has a different whole number for almost every patient, so it looks like a patient id";
 
-    private const string NamesOfPeople = "looks like the names of people";
+    private const string PersonNamesWarning = "looks like the names of people";
 
-    /// <summary>Whether a word usually stands for a missing value.</summary>
+    /// <summary>Whether a string is a common marker for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
         word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or "."
             or ['.', >= 'A' and <= 'Z'];                                        // Stata and SAS
@@ -75,10 +80,10 @@ public static partial class ColumnChecks
         var firstRows = records.FirstRows;
         return from input in inputs
                let column = records.Table.Find(input.Name)!
-               let why = Suspicion(column, target, records.Table, rows, firstRows)
+               let reason = Suspicion(column, target, records.Table, rows, firstRows)
                    ?? NearCopy(column, target, records.Table, rows)
-               where why is not null
-               select $"'{input.Name}' {why}. Ask the researchers whether the job needs it.";
+               where reason is not null
+               select $"'{input.Name}' {reason}. Ask the researchers whether the job needs it.";
     }
 
     /// <summary>Whether a word stands for a missing value in a column of numbers. Elsewhere, a dash can mean no.
@@ -95,11 +100,11 @@ public static partial class ColumnChecks
             return null;
         // 191.500 has become 191.5.
         var hasThreeDigits = column.HadPoints;
-        var isAny = false;
+        var hasValues = false;
         for (var row = 0; row < table.Rows; row++)
         {
             var value = Math.Abs(column.Number(row));
-            isAny |= !double.IsNaN(value);
+            hasValues |= !double.IsNaN(value);
             if (double.IsNaN(value) || value == Math.Floor(value))
                 continue;
             if (value is < 1 or > 1000 || Math.Round(value, 3) != value)
@@ -107,7 +112,7 @@ public static partial class ColumnChecks
             hasThreeDigits |= Math.Round(value, 2) != value;
         }
         // Most columns end above, so that the words of all other columns are rarely read.
-        return hasThreeDigits && isAny && texts.Exists(other =>
+        return hasThreeDigits && hasValues && texts.Exists(other =>
             other.Words.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.HoldsWords)
             ? "Other columns have decimal commas, so points in this column probably separate thousands. Then write: "
                 + "read_csv('FILE', thousands = '.', decimal_separator = ',')."
@@ -124,7 +129,7 @@ public static partial class ColumnChecks
 
     /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
     public static bool LooksLikeDates(Column column) => column.HoldsDates
-        || 2 * column.Words.Take(Glance).Count(WholeDate().IsMatch) > Math.Min(Glance, column.Words.Length);
+        || 2 * column.Words.Take(SampleSize).Count(WholeDate().IsMatch) > Math.Min(SampleSize, column.Words.Length);
 
     /// <summary>For a column that <see cref="LooksLikeDates"/>: "time" for values such as 2:15, else "date".</summary>
     public static string DateKind(Column column) => column.Words is [[_, _, ':', ..], ..] ? "time" : "date";
@@ -189,16 +194,16 @@ public static partial class ColumnChecks
 
     /// <summary>Why a column should not be an input; null if nothing is suspicious.</summary>
     /// <param name="rows">Training records of all hospitals.</param>
-    /// <param name="rowsOf">The same by hospital. Each hospital can number its own patients.</param>
+    /// <param name="rowsByHospital">The same by hospital. Each hospital can number its own patients.</param>
     public static string? Suspicion(Column column, TargetPlan target, Table table, int[] rows,
-        params IReadOnlyList<int[]> rowsOf)
+        params IReadOnlyList<int[]> rowsByHospital)
     {
-        if (rows.Length < Enough)
+        if (rows.Length < MinRecords)
             return null;
         if (HoldsNames(column))
-            return NamesOfPeople;
-        if (!column.HoldsWords && IsNumberOfPerson(column, rows) || NumbersPatients(column, rowsOf) is not null)
-            return NumberOfPerson;
+            return PersonNamesWarning;
+        if (!column.HoldsWords && IsNumberOfPerson(column, rows) || NumbersPatients(column, rowsByHospital) is not null)
+            return PatientIdWarning;
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
             : null;
@@ -229,13 +234,15 @@ public static partial class ColumnChecks
         var labelled = rows.Where(row => !column.IsMissing(row))
             .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
             .Where(one => hasClasses ? !labels.IsMissing(one.Row) : one.Label is 0 or 1);
-        var tells = !hasClasses && MissingTellsTarget(column, labels, rows)
+        var predictsTarget = !hasClasses && MissingTellsTarget(column, labels, rows)
             || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled));
-        return tells ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target" : null;
+        return predictsTarget
+            ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
+            : null;
     }
 
-    /// <summary>Why a column with two values seems to be made from a target of yes and no; null if it does not. Unlike
-    /// <see cref="Suspicion"/>, this check allows one error in 50 patients of the rarer outcome.</summary>
+    /// <summary>Explains why a binary column seems to leak a binary target; null if it does not. Unlike
+    /// <see cref="Suspicion"/>, this check tolerates one mismatch per 50 patients of the rarer outcome.</summary>
     /// <param name="rows">The training records of one hospital.</param>
     public static string? NearCopy(Column column, TargetPlan target, Table table, int[] rows)
     {
@@ -249,49 +256,57 @@ public static partial class ColumnChecks
         foreach (var row in rows.Where(row => !column.IsMissing(row) && labels.Number(row) is 0 or 1))
         {
             var value = hasWords ? column.Code(row) : column.Number(row);
-            (value == labels.Number(row) ? ref equal : ref unequal)++;
+            if (value == labels.Number(row))
+                equal++;
+            else
+                unequal++;
             positive += (int)labels.Number(row);
             if (value is not (0 or 1) || Math.Min(equal, unequal) > rows.Length / 100)
                 return null;
         }
         var rarer = Math.Min(positive, equal + unequal - positive);
-        return rarer >= Enough && Math.Min(equal, unequal) <= rarer / 50
+        return rarer >= MinRecords && Math.Min(equal, unequal) <= rarer / 50
             ? $"tells '{labels.Name}' for almost every patient of this hospital, so it may repeat the target"
             : null;
     }
 
     /// <summary>Why a column seems to number the patients of each hospital; null if it does not.</summary>
     /// <param name="column">Any column.</param>
-    /// <param name="rowsOf">For each hospital, one row of each patient.</param>
-    public static string? NumbersPatients(Column column, params IReadOnlyList<int[]> rowsOf) =>
-        !column.HoldsWords && rowsOf.Where(own => own.Length >= Enough).ToList() is [_, ..] large
-        && large.TrueForAll(own => IsNumberOfPerson(column, own)) ? NumberOfPerson : null;
+    /// <param name="rowsByHospital">For each hospital, one row of each patient.</param>
+    public static string? NumbersPatients(Column column, params IReadOnlyList<int[]> rowsByHospital)
+    {
+        if (column.HoldsWords)
+            return null;
+        var largeHospitals = rowsByHospital.Where(rows => rows.Length >= MinRecords).ToList();
+        var isId = largeHospitals.Count > 0 && largeHospitals.TrueForAll(rows => IsNumberOfPerson(column, rows));
+        return isId ? PatientIdWarning : null;
+    }
 
     // A column 'name' with a few words holds something else, such as the names of drugs.
     private static bool HoldsNames(Column column) =>
-        column.HoldsWords && column.Words.Length > Enough / 2 && NameOfPerson().IsMatch(column.Name);
+        column.HoldsWords && column.Words.Length > MinRecords / 2 && NameOfPerson().IsMatch(column.Name);
 
-    /// <summary>Which columns of a hospital no model can learn from, one sentence each.</summary>
+    /// <summary>Returns a warning for each of a hospital's columns that is empty, constant, or an identifier.</summary>
     public static IEnumerable<string> Useless(PatientRecords records)
     {
         var rows = records.InTableOrder.Rows;
         var firstRows = records.FirstRows;
-        foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && !one.HoldsPaths))
+        foreach (var column in records.Table.Columns.Where(one => rows.Length >= MinRecords && !one.HoldsPaths))
         {
             var values = rows.Where(row => !column.IsMissing(row))
                 .Select(row => column.IsText ? column.Code(row) : column.Number(row)).Distinct().Take(2).Count();
-            var why = values switch
+            var reason = values switch
             {
                 0 => "has no value",
                 1 => "has the same value for all patients",
-                _ when HoldsNames(column) => NamesOfPeople,
+                _ when HoldsNames(column) => PersonNamesWarning,
                 _ when column.HoldsWords && !column.HoldsDates
-                    && column.Words.Length > Math.Max(Enough / 2, records.Count / 2) =>
+                    && column.Words.Length > Math.Max(MinRecords / 2, records.Count / 2) =>
                     "has another word for most patients, so it looks like a name or an id",
                 _ => NumbersPatients(column, firstRows),
             };
-            if (why is not null)
-                yield return $"'{column.Name}' {why}. Correct the query, or leave the column out.";
+            if (reason is not null)
+                yield return $"'{column.Name}' {reason}. Correct the query, or leave the column out.";
         }
     }
 
@@ -327,6 +342,8 @@ public static partial class ColumnChecks
         }
     }
 
+    /// <summary>Whether a column looks like a patient id: nearly all values are distinct integers, and either the name
+    /// suggests an id, or the range is so narrow that random values would repeat.</summary>
     public static bool IsNumberOfPerson(Column column, int[] rows)
     {
         var seen = new HashSet<double>();
@@ -337,39 +354,49 @@ public static partial class ColumnChecks
         foreach (var row in rows)
         {
             var value = column.Number(row);
-            if (double.IsNaN(value) ? ++missing > rows.Length / 10
-                : value != Math.Floor(value) || !seen.Add(value) && ++repeated > rows.Length / 50)
+            if (double.IsNaN(value))
+                missing++;
+            else if (value != Math.Floor(value))
+                return false;
+            else if (!seen.Add(value))
+                repeated++;
+            if (missing > rows.Length / 10 || repeated > rows.Length / 50)
                 return false;
             min = double.MinNumber(min, value);
             max = double.MaxNumber(max, value);
         }
         return HospitalChecks.IsPatientName(column.Name) || NameOfId().IsMatch(column.Name)
-            || max - min < (double)seen.Count * seen.Count / Different / (1 + repeated);
+            || max - min < (double)seen.Count * seen.Count / IdRangeDivisor / (1 + repeated);
     }
 
     // Values of both columns in rows from all over the table, ordered by the target. Empty if the target has few
     // different values.
-    private static (double Target, double Own)[] PairsOf(Column column, Column target, int[] rows)
+    private static (double Target, double Input)[] PairsOf(Column column, Column target, int[] rows)
     {
-        var step = 1 + rows.Length / Glance;
-        (double Target, double Own)[] pairs = [.. Enumerable.Range(0, rows.Length / step).Select(k => rows[k * step])
-            .Select(row => (Target: target.Number(row), Own: column.Number(row)))
-            .Where(pair => !double.IsNaN(pair.Target + pair.Own)).OrderBy(pair => pair.Target)];
-        return pairs.Length >= Enough && pairs.DistinctBy(pair => pair.Target).Count() >= Enough / 2 ? pairs : [];
+        var step = 1 + rows.Length / SampleSize;
+        (double Target, double Input)[] pairs = [.. Enumerable.Range(0, rows.Length / step).Select(k => rows[k * step])
+            .Select(row => (Target: target.Number(row), Input: column.Number(row)))
+            .Where(pair => !double.IsNaN(pair.Target + pair.Input)).OrderBy(pair => pair.Target)];
+        return pairs.Length >= MinRecords && pairs.DistinctBy(pair => pair.Target).Count() >= MinRecords / 2
+            ? pairs
+            : [];
     }
 
     // One patient with huge values would put any two columns on a line. So the line must also hold without the ends.
-    private static bool IsMultiple((double Target, double Own)[] pairs) =>
+    private static bool IsMultiple((double Target, double Input)[] pairs) =>
         IsLine(pairs) && IsLine(pairs[(pairs.Length / 10)..^(pairs.Length / 10)]);
 
-    private static bool IsLine((double Target, double Own)[] pairs) => pairs.Length > 0
-        && Math.Pow(Correlation.Pearson(pairs.Select(one => one.Target), pairs.Select(one => one.Own)), 2) > OnLine;
+    private static bool IsLine((double Target, double Input)[] pairs) => pairs.Length > 0
+        && Math.Pow(
+            Correlation.Pearson(pairs.Select(one => one.Target), pairs.Select(one => one.Input)), 2) > MinRSquared;
 
     // Whether many different numbers only rise or only fall with the target, as its logarithm does.
-    private static bool HasSameOrder((double Target, double Own)[] pairs) =>
-        pairs.Zip(pairs.Skip(1), (one, next) => Math.Sign(next.Own - one.Own)).Where(step => step != 0).ToList()
-            is { Count: >= Enough / 2 } steps
-        && steps.TrueForAll(step => step == steps[0]);
+    private static bool HasSameOrder((double Target, double Input)[] pairs)
+    {
+        var directions = pairs.Zip(pairs.Skip(1), (pair, next) => Math.Sign(next.Input - pair.Input))
+            .Where(sign => sign != 0).ToList();
+        return directions.Count >= MinRecords / 2 && directions.TrueForAll(sign => sign == directions[0]);
+    }
 
     // Whether only the patients with one label have a value, such as a cause of death.
     private static bool MissingTellsTarget(Column column, Column labels, int[] rows)
@@ -383,11 +410,12 @@ public static partial class ColumnChecks
             if (known[0] > 0 && known[1] > 0)
                 return false;
         }
-        return Math.Min(known.Sum(), missing.Sum()) >= Enough / 4
+        return Math.Min(known.Sum(), missing.Sum()) >= MinRecords / 4
             && (known[0] == 0 && missing[1] == 0 || known[1] == 0 && missing[0] == 0);
     }
 
-    // Whether each word occurs with one label only. With many words, chance alone can do that.
+    // Whether each level occurs with a single label. Columns with many levels are exempt, because chance can cause
+    // that.
     private static bool WordsTellTarget(Column column, IEnumerable<(int Row, double Label)> labelled, int rows)
     {
         var labelOf = new Dictionary<int, double>();
@@ -396,10 +424,10 @@ public static partial class ColumnChecks
             && HasTwoFrequentLabels(labelled) && labelOf.Count <= rows / 10;
     }
 
-    // Whether thresholds divide the labels without an error.
+    // Whether thresholds on the column separate the labels perfectly.
     private static bool TellsTarget(Column column, IEnumerable<(int Row, double Label)> labelled)
     {
-        var ranges = new Dictionary<double, (double Min, double Most)>();
+        var ranges = new Dictionary<double, (double Min, double Max)>();
         var count = 0;
         foreach (var (row, label) in labelled.Where(one => !double.IsNaN(column.Number(one.Row))))
         {
@@ -409,16 +437,16 @@ public static partial class ColumnChecks
             count++;
             foreach (var (other, range) in ranges)
             {
-                if (other != label && max >= range.Min && range.Most >= min)
+                if (other != label && max >= range.Min && range.Max >= min)
                     return false;
             }
         }
         // Among few patients, a good marker can divide the labels too. But it leaves no wide gap.
         var ordered = ranges.Values.Order().ToList();
-        return HasTwoFrequentLabels(labelled) && (count >= 5 * Enough || ordered.Zip(ordered.Skip(1))
-            .All(pair => pair.Second.Min - pair.First.Most > ordered.Max(range => range.Most - range.Min)));
+        return HasTwoFrequentLabels(labelled) && (count >= 5 * MinRecords || ordered.Zip(ordered.Skip(1))
+            .All(pair => pair.Second.Min - pair.First.Max > ordered.Max(range => range.Max - range.Min)));
     }
 
     private static bool HasTwoFrequentLabels(IEnumerable<(int Row, double Label)> labelled) =>
-        labelled.CountBy(one => one.Label).Count(label => label.Value >= Enough / 4) >= 2;
+        labelled.CountBy(one => one.Label).Count(label => label.Value >= MinRecords / 4) >= 2;
 }

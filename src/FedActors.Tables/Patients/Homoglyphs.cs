@@ -39,10 +39,12 @@ public sealed class Homoglyphs
     /// <param name="mayQuote">Allows one difference in any character outside ASCII. It could reveal a value.</param>
     public static Homoglyphs? Find(string found, IReadOnlyCollection<string> expected, bool mayQuote)
     {
-        var alike = expected.Select(one => Align(found, one, mayDiffer: false)).FirstOrDefault(one => one is not null);
-        if (alike is not null || !mayQuote || found.Length < MinForAnyCharacter)
-            return alike;
-        return expected.Select(one => Align(found, one, mayDiffer: true)).FirstOrDefault(one => one is not null);
+        var match = expected.Select(one => Align(found, one, allowsOneMismatch: false))
+            .FirstOrDefault(one => one is not null);
+        if (match is not null || !mayQuote || found.Length < MinForAnyCharacter)
+            return match;
+        return expected.Select(one => Align(found, one, allowsOneMismatch: true))
+            .FirstOrDefault(one => one is not null);
     }
 
     /// <summary>The text with a plain character for each one that looks like it, and without invisible ones.</summary>
@@ -59,17 +61,19 @@ public sealed class Homoglyphs
         var changes = _differences.Distinct().Where(one => one.Found is not null).ToList();
         if (Apply(_found) == _expected && allowed.All(value => Apply(value) == value))
             return changes.Aggregate(Sql.Name(column),
-                (inner, one) => $"replace({inner}, {Spell($"{one.Found}")}, {Spell($"{one.Expected}")})");
+                (inner, one) => $"replace({inner}, {ToSqlLiteral($"{one.Found}")}, {ToSqlLiteral($"{one.Expected}")})");
         if (!mayQuote)
             return null;
         var name = Sql.Name(column);
-        return $"CASE {name} WHEN {Spell(_found)} THEN {Spell(_expected)} ELSE {name} END";
+        return $"CASE {name} WHEN {ToSqlLiteral(_found)} THEN {ToSqlLiteral(_expected)} ELSE {name} END";
 
         string Apply(string text) => changes.Aggregate(
             text, (changed, one) => changed.Replace($"{one.Found}", $"{one.Expected}", StringComparison.Ordinal));
     }
 
-    private static Homoglyphs? Align(string found, string expected, bool mayDiffer)
+    // Compares two texts character by character. Returns null if they are equal, or differ in more than look-alike and
+    // blank characters (and one non-ASCII character, if allowed).
+    private static Homoglyphs? Align(string found, string expected, bool allowsOneMismatch)
     {
         var left = new Queue<Rune>(found.EnumerateRunes());
         var right = new Queue<Rune>(expected.EnumerateRunes());
@@ -83,10 +87,10 @@ public sealed class Homoglyphs
                 differences.Add(new Difference(left.Dequeue(), null));
             else if (right.Count > 0 && IsBlank(right.Peek()))
                 differences.Add(new Difference(null, right.Dequeue()));
-            else if (hasBoth && mayDiffer && !(left.Peek().IsAscii && right.Peek().IsAscii))
+            else if (hasBoth && allowsOneMismatch && !(left.Peek().IsAscii && right.Peek().IsAscii))
             {
                 differences.Add(new Difference(left.Dequeue(), right.Dequeue()));
-                mayDiffer = false;
+                allowsOneMismatch = false;
             }
             else
                 return null;
@@ -115,12 +119,13 @@ public sealed class Homoglyphs
 
     private static string Describe(Difference difference) => difference switch
     {
-        { Found: { } found, Expected: { } expected } => $"{Name(found)} instead of {Name(expected)}",
-        { Found: { } found } => $"an extra {Name(found)}",
-        _ => $"no {Name(difference.Expected!.Value)}",
+        { Found: { } found, Expected: { } expected } =>
+            $"{DescribeCharacter(found)} instead of {DescribeCharacter(expected)}",
+        { Found: { } found } => $"an extra {DescribeCharacter(found)}",
+        _ => $"no {DescribeCharacter(difference.Expected!.Value)}",
     };
 
-    private static string Name(Rune character)
+    private static string DescribeCharacter(Rune character)
     {
         var kind = character.Value switch
         {
@@ -137,25 +142,25 @@ public sealed class Homoglyphs
         return $"U+{character.Value:X4} ({kind})";
     }
 
-    // A character outside ASCII could change on its way from the screen to the query.
-    private static string Spell(string text)
+    // Writes non-ASCII characters as chr(code), because copying them from the screen could change them.
+    private static string ToSqlLiteral(string text)
     {
         var parts = new List<string>();
-        var plain = "";
+        var asciiRun = "";
         foreach (var character in text.EnumerateRunes())
         {
             if (character.IsAscii && !Rune.IsControl(character))
             {
-                plain += character;
+                asciiRun += character;
                 continue;
             }
-            if (plain.Length > 0)
-                parts.Add(Sql.Text(plain));
+            if (asciiRun.Length > 0)
+                parts.Add(Sql.Text(asciiRun));
             parts.Add($"chr({character.Value})");
-            plain = "";
+            asciiRun = "";
         }
-        if (plain.Length > 0 || parts.Count == 0)
-            parts.Add(Sql.Text(plain));
+        if (asciiRun.Length > 0 || parts.Count == 0)
+            parts.Add(Sql.Text(asciiRun));
         return string.Join(" || ", parts);
     }
 

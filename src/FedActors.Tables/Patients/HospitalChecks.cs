@@ -14,15 +14,15 @@ namespace FedActors.Tables.Patients;
 public static partial class HospitalChecks
 {
     // Only this many rows are checked, so that a large table costs no more than a small one.
-    private const int Sample = 5000;
+    private const int SampleSize = 5000;
 
     // With fewer rows, chance can decide.
-    private const int Enough = 20;
+    private const int MinRows = 20;
 
     // A column with more words holds names or free text.
-    private const int FewWords = 20;
+    private const int MaxLevels = 20;
 
-    private const int FewNumbers = 4;
+    private const int MaxNumericCodes = 4;
 
     [GeneratedRegex("""
         ^(patient|subject|usubjid|participant|mrn|nhc|pid|ssn)$
@@ -31,10 +31,11 @@ public static partial class HospitalChecks
          (id|nr|no|num|number|nummer|identifier)$
         |^id[ _.-]*(patient|pat|paciente|subject|person)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex PatientName();
+    // Matches column names such as subject, id, patient_id, Fallnummer and id_paciente.
+    private static partial Regex PatientIdNamePattern();
 
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
-    public static bool IsPatientName(string column) => PatientName().IsMatch(column);
+    public static bool IsPatientName(string column) => PatientIdNamePattern().IsMatch(column);
 
     /// <summary>One sentence for each column that is named like the id of a patient, and repeats values.</summary>
     /// <param name="table">Without a column that the query calls patient.</param>
@@ -42,7 +43,7 @@ public static partial class HospitalChecks
         from column in table.Columns
         where IsPatientName(column.Name)
         let ids = Enumerable.Range(0, table.Rows).Select(column.Text).OfType<string>().ToList()
-        where ids.Distinct().Count() is >= Enough and var different && different < ids.Count
+        where ids.Distinct().Count() is >= MinRows and var distinctIds && distinctIds < ids.Count
         select $"'{column.Name}' seems to tell which rows are of one patient. But each row counts as one patient, also "
             + $"for differential privacy. Write in the query: {Sql.Name(column.Name)} AS patient.";
 
@@ -51,25 +52,28 @@ public static partial class HospitalChecks
     /// <param name="rows">The rows to look at.</param>
     public static string? TellsPatients(Column column, Table table, int[] rows)
     {
-        if (rows.Take(Sample).Select(row => Place(column, row)).Distinct().Take(Enough).Count() < Enough)
+        if (rows.Take(SampleSize).Select(row => GetValueKey(column, row)).Distinct().Take(MinRows).Count() < MinRows)
             return null;
-        var parts = (uint)Math.Max(1, rows.Length / Sample);
-        var groups = rows.Where(row => !column.IsMissing(row) && Place(column, row) * 2654435761 % 1000003 % parts == 0)
-            .GroupBy(row => Place(column, row)).Select(group => group.ToArray()).ToList();
-        var several = groups.FindAll(group => group.Length > 1);
-        if (groups.Count < Enough || several.Sum(group => group.Length) < Enough)
+        var parts = (uint)Math.Max(1, rows.Length / SampleSize);
+        // A multiplicative hash samples values instead of rows, so that all rows with a sampled value stay together.
+        var groups =
+            rows.Where(row => !column.IsMissing(row) && GetValueKey(column, row) * 2654435761 % 1000003 % parts == 0)
+            .GroupBy(row => GetValueKey(column, row)).Select(group => group.ToArray()).ToList();
+        var repeatedGroups = groups.FindAll(group => group.Length > 1);
+        if (groups.Count < MinRows || repeatedGroups.Sum(group => group.Length) < MinRows)
             return null;
         var others = table.Columns.Where(other => other != column && !PatientRoles.IsRole(other.Name)
             && groups.Exists(group => !IsSame(other, group[0], groups[0][0]))).ToList();
-        var agree = others.Count(other => several.Count(group =>
-            Array.TrueForAll(group, row => IsSame(other, row, group[0]))) > 0.95 * several.Count);
-        return agree > 1 && agree > 0.6 * others.Count || agree > 0 && IsPatientName(column.Name)
+        var agreeingColumns = others.Count(other => repeatedGroups.Count(group =>
+            Array.TrueForAll(group, row => IsSame(other, row, group[0]))) > 0.95 * repeatedGroups.Count);
+        return agreeingColumns > 1 && agreeingColumns > 0.6 * others.Count
+            || agreeingColumns > 0 && IsPatientName(column.Name)
             ? "seems to tell which rows are of one patient. Without this knowledge, a patient can train and test. "
                 + $"Write in the query: {Sql.Name(column.Name)} AS patient"
             : null;
     }
 
-    private static uint Place(Column column, int row) =>
+    private static uint GetValueKey(Column column, int row) =>
         column.IsText ? (uint)column.Code(row) : (uint)column.Number(row).GetHashCode();
 
     private static bool IsSame(Column column, int one, int other) => column.IsText
@@ -83,34 +87,40 @@ public static partial class HospitalChecks
     public static string? OwnWords(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
     {
         if (!column.IsText)
-            return OwnNumbers(column, hospitals);
+            return FindInconsistentNumericCoding(column, hospitals);
         if (column.Words.Length < 2)
             return null;
-        var codes = hospitals.Where(one => one.Rows.Length >= Enough)
+        var codes = hospitals.Where(one => one.Rows.Length >= MinRows)
             .Select(one => (one.Hospital, Codes: one.Rows.Select(column.Code).Where(code => code >= 0).ToHashSet()))
             .Where(one => one.Codes.Count > 0).ToList();
-        var numbers = codes.FindAll(one => one.Codes.All(code => !double.IsNaN(column.NumbersOfWords[code])));
+        var numericHospitals = codes.FindAll(one => one.Codes.All(code => !double.IsNaN(column.NumbersOfWords[code])));
         // A spreadsheet program turns 7.4 into 07. Apr, but leaves 45.2 alone.
-        var words = codes.FindAll(one => one.Codes.Count(code => double.IsNaN(column.NumbersOfWords[code])) is var count
-            && (count == one.Codes.Count || count > FewWords));
-        if (numbers.Count > 0 && words.Count > 0)
-            return $"'{column.Name}' has numbers at {Names(numbers)}, and words at {Names(words)}. {Advice(column)}";
-        var alone = column.Words.Length > FewWords ? []
-            : codes.FindAll(one =>
-                !codes.Exists(other => other.Hospital != one.Hospital && other.Codes.Overlaps(one.Codes)));
-        if (alone.Count > 0 && codes.Count > 1)
-            return $"No other hospital has the values of '{column.Name}' at {Names(alone)}. {Advice(column)}";
+        var textHospitals =
+            codes.FindAll(one => one.Codes.Count(code => double.IsNaN(column.NumbersOfWords[code])) is var count
+            && (count == one.Codes.Count || count > MaxLevels));
+        if (numericHospitals.Count > 0 && textHospitals.Count > 0)
+            return $"'{column.Name}' has numbers at {FormatNames(numericHospitals)}, and words at {FormatNames(textHospitals)}. {FormatRecodingAdvice(column)}";
+        if (column.Words.Length > MaxLevels)
+            return null;
+
+        var disjointHospitals = codes.FindAll(one =>
+            !codes.Exists(other => other.Hospital != one.Hospital && other.Codes.Overlaps(one.Codes)));
+        if (disjointHospitals.Count > 0 && codes.Count > 1)
+            return $"No other hospital has the values of '{column.Name}' at {FormatNames(disjointHospitals)}. {FormatRecodingAdvice(column)}";
         // For example W where all others write F.
-        var replaced = column.Words.Length > FewWords || codes.Count < 3 ? [] : codes.FindAll(one =>
-            one.Codes.Any(code => HospitalsWith(code) == 1) && Enumerable.Range(0, column.Words.Length)
-                .Any(code => !one.Codes.Contains(code) && HospitalsWith(code) == codes.Count - 1));
-        return replaced.Count == 0 ? null
-            : $"At {Names(replaced)}, '{column.Name}' has a value that no other hospital has, and lacks a value that "
-                + $"all others have. {Advice(column)}";
+        var deviatingHospitals = codes.FindAll(one => HasUniqueValue(one.Codes) && LacksCommonValue(one.Codes));
+        return codes.Count < 3 || deviatingHospitals.Count == 0 ? null
+            : $"At {FormatNames(deviatingHospitals)}, '{column.Name}' has a value that no other hospital has, and lacks a value that "
+                + $"all others have. {FormatRecodingAdvice(column)}";
 
-        int HospitalsWith(int code) => codes.Count(one => one.Codes.Contains(code));
+        bool HasUniqueValue(HashSet<int> localCodes) => localCodes.Any(code => CountHospitalsWith(code) == 1);
 
-        static string Names(List<(string Hospital, HashSet<int> Codes)> some) =>
+        bool LacksCommonValue(HashSet<int> localCodes) => Enumerable.Range(0, column.Words.Length)
+            .Any(code => !localCodes.Contains(code) && CountHospitalsWith(code) == codes.Count - 1);
+
+        int CountHospitalsWith(int code) => codes.Count(one => one.Codes.Contains(code));
+
+        static string FormatNames(List<(string Hospital, HashSet<int> Codes)> some) =>
             TruncatedList.Of([.. some.Select(one => one.Hospital)], 3);
     }
 
@@ -124,23 +134,25 @@ public static partial class HospitalChecks
     }
 
     // Few different numbers are codes, such as 1 and 2 for sex. They are compared like words.
-    private static string? OwnNumbers(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
+    private static string? FindInconsistentNumericCoding(
+        Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
     {
-        var sample = hospitals.SelectMany(one => one.Rows.Take(Sample));
-        var values = sample.Select(column.Number).Where(double.IsFinite).Distinct().Take(FewNumbers + 1).ToList();
-        if (values.Count > FewNumbers)
+        var sample = hospitals.SelectMany(one => one.Rows.Take(SampleSize));
+        var values = sample.Select(column.Number).Where(double.IsFinite).Distinct().Take(MaxNumericCodes + 1).ToList();
+        if (values.Count > MaxNumericCodes)
             return null;
         var codes = new List<int>();
-        var rowsOf = new List<(string, int[])>();
+        var rowsByHospital = new List<(string, int[])>();
         foreach (var (hospital, rows) in hospitals)
         {
-            rowsOf.Add((hospital, [.. Enumerable.Range(codes.Count, Math.Min(Sample, rows.Length))]));
-            codes.AddRange(rows.Take(Sample).Select(row => values.IndexOf(column.Number(row))));
+            rowsByHospital.Add((hospital, [.. Enumerable.Range(codes.Count, Math.Min(SampleSize, rows.Length))]));
+            codes.AddRange(rows.Take(SampleSize).Select(row => values.IndexOf(column.Number(row))));
         }
-        return OwnWords(new Column(column.Name, [.. codes], [.. values.Select(value => NumberText.Of(value))]), rowsOf);
+        return OwnWords(
+            new Column(column.Name, [.. codes], [.. values.Select(value => NumberText.Of(value))]), rowsByHospital);
     }
 
-    private static string Advice(Column column) =>
+    private static string FormatRecodingAdvice(Column column) =>
         "If they mean the same, give them one form in the query: "
         + $"{Sql.Replacing(column.Name, $"CASE {Sql.Name(column.Name)} WHEN ... THEN ... END")}.";
 }

@@ -11,24 +11,24 @@ public static class InputValues
     /// <summary>The level of a value that its category does not list.</summary>
     public const double NoLevel = -1;
 
-    /// <summary>Reads the place of a row's value among these values; NaN if it is missing, or <see cref="NoLevel"/>.
+    /// <summary>Reads the index of a row's value among these values; NaN if it is missing, or <see cref="NoLevel"/>.
     /// </summary>
     public static ValueReader ReadLevels(this Column column, ImmutableArray<string> values)
     {
         if (column.IsText)
         {
-            var ofWords = ListPlaces(values);
-            double[] levels = [.. column.Words.Select(word => ofWords.GetValueOrDefault(word, NoLevel))];
+            var indexByString = IndexValues(values);
+            double[] levels = [.. column.Words.Select(word => indexByString.GetValueOrDefault(word, NoLevel))];
             return ValueReader.ReadWords(column, levels);
         }
-        var ofNumbers = ListPlaces(values.Select(Column.NumberOf));
+        var indexByNumber = IndexValues(values.Select(Column.NumberOf));
         return ValueReader.Combine(FindLevel, [ValueReader.ReadNumbers(column)]);
 
         double FindLevel(double[] number) =>
-            double.IsNaN(number[0]) ? double.NaN : ofNumbers.GetValueOrDefault(number[0], NoLevel);
+            double.IsNaN(number[0]) ? double.NaN : indexByNumber.GetValueOrDefault(number[0], NoLevel);
     }
 
-    /// <summary>Whether a model can learn from the target of this row. It is not missing.</summary>
+    /// <summary>Whether a model can learn from the target of this row. The target must not be missing.</summary>
     public static bool IsLearnable(this TargetPlan target, Column column, int row) => target.Kind switch
     {
         OutcomeKind.Real => double.IsFinite(column.Number(row)),
@@ -55,6 +55,6 @@ public static class InputValues
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A model cannot learn this kind of target."),
     };
 
-    private static Dictionary<T, double> ListPlaces<T>(IEnumerable<T> values) where T : notnull =>
+    private static Dictionary<T, double> IndexValues<T>(IEnumerable<T> values) where T : notnull =>
         values.Index().DistinctBy(value => value.Item).ToDictionary(value => value.Item, value => (double)value.Index);
 }

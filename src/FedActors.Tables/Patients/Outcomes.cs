@@ -26,12 +26,12 @@ public sealed class Outcomes
             [.. Enumerable.Range(0, times.Length).OrderBy(row => strata[row]).ThenByDescending(row => times[row])];
     }
 
-    /// <param name="labels">0 or 1. Owned from now on.</param>
+    /// <param name="labels">0 or 1. The array is not copied.</param>
     /// <exception cref="ArgumentException">A label is neither 0 nor 1.</exception>
     public static Outcomes Binary(double[] labels) =>
-        new(OutcomeKind.Binary, 2, 1, Bits(labels, nameof(labels)), [], []);
+        new(OutcomeKind.Binary, classes: 2, unit: 1, RequireBinary(labels, nameof(labels)), times: [], strata: []);
 
-    /// <param name="labels">0 to <paramref name="classes"/> - 1. Owned from now on.</param>
+    /// <param name="labels">0 to <paramref name="classes"/> - 1. The array is not copied.</param>
     /// <param name="classes">At least 2.</param>
     /// <exception cref="ArgumentException">A label is not the number of a class,
     /// or there are fewer than 2 classes.</exception>
@@ -39,20 +39,21 @@ public sealed class Outcomes
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(classes, 2);
         return Array.TrueForAll(labels, label => label >= 0 && label < classes && label == Math.Floor(label))
-            ? new Outcomes(OutcomeKind.Class, classes, 1, labels, [], [])
+            ? new Outcomes(OutcomeKind.Class, classes, unit: 1, labels, times: [], strata: [])
             : throw new ArgumentException("A label is not the number of a class.", nameof(labels));
     }
 
-    /// <param name="labels">Row after row, 0 or 1 for each label. Owned from now on.</param>
+    /// <param name="labels">Row after row, 0 or 1 for each label. The array is not copied.</param>
     /// <param name="count">The number of labels in a row.</param>
     /// <exception cref="ArgumentException">A label is neither 0 nor 1.</exception>
     public static Outcomes SeveralLabels(double[] labels, int count) =>
-        new(OutcomeKind.Labels, count, 1, Bits(labels, nameof(labels)), [], []);
+        new(OutcomeKind.Labels, classes: count, unit: 1, RequireBinary(labels, nameof(labels)), times: [], strata: []);
 
     /// <summary>For rows without a target.</summary>
-    public static Outcomes None(int rows) => new(OutcomeKind.Nothing, 1, 1, new double[rows], [], []);
+    public static Outcomes None(int rows) =>
+        new(OutcomeKind.Nothing, classes: 1, unit: 1, new double[rows], times: [], strata: []);
 
-    /// <param name="labels">All finite. Owned from now on.</param>
+    /// <param name="labels">All finite. The array is not copied.</param>
     /// <param name="unit">The size of a label of 1 in the original units. Errors are reported in these
     /// units.</param>
     /// <exception cref="ArgumentException">A label or the unit is not finite, or the unit is 0.</exception>
@@ -61,16 +62,16 @@ public sealed class Outcomes
         if (!double.IsFinite(unit) || unit == 0)
             throw new ArgumentException("The unit must be finite and not 0.", nameof(unit));
         return Array.TrueForAll(labels, double.IsFinite)
-            ? new Outcomes(OutcomeKind.Real, 1, unit, labels, [], [])
+            ? new Outcomes(OutcomeKind.Real, classes: 1, unit, labels, times: [], strata: [])
             : throw new ArgumentException("A label is not finite.", nameof(labels));
     }
 
-    /// <param name="times">At least 0, finite. Owned from now on.</param>
+    /// <param name="times">At least 0, finite. The array is not copied.</param>
     /// <param name="events">1 if the time ended with the event, 0 if the observation ended.
-    /// Owned from now on.</param>
+    /// The array is not copied.</param>
     /// <param name="strata">Patients are compared only within a stratum. Null puts all into one
-    /// stratum. Owned from now on.</param>
-    /// <param name="entries">See <see cref="Entries"/>. Owned from now on.</param>
+    /// stratum. The array is not copied.</param>
+    /// <param name="entries">See <see cref="Entries"/>. The array is not copied.</param>
     /// <exception cref="ArgumentException">Lengths differ, a time is below 0 or not after its entry,
     /// or an event is neither 0 nor 1.</exception>
     public static Outcomes Survival(double[] times, double[] events, int[]? strata = null, double[]? entries = null)
@@ -81,8 +82,8 @@ public sealed class Outcomes
             throw new ArgumentException($"{times.Length} times do not fit {events.Length} events.", nameof(times));
         return Array.TrueForAll(times, time => time >= 0 && double.IsFinite(time))
             ? new Outcomes(
-                OutcomeKind.Survival, 1, 1, Bits(events, nameof(events)), times, strata ?? new int[times.Length],
-                entries)
+                OutcomeKind.Survival, classes: 1, unit: 1, RequireBinary(events, nameof(events)), times,
+                strata ?? new int[times.Length], entries)
             : throw new ArgumentException("A time is not a finite number from 0 on.", nameof(times));
     }
 
@@ -136,16 +137,17 @@ public sealed class Outcomes
         var strata = new List<int>();
         foreach (var one in all)
         {
-            var first = strata.Count == 0 ? 0 : strata.Max() + 1;
-            var own = one._strata.Distinct().Order().ToList();
-            strata.AddRange(one._strata.Select(stratum => first + own.IndexOf(stratum)));
+            var stratumOffset = strata.Count == 0 ? 0 : strata.Max() + 1;
+            var localStrata = one._strata.Distinct().Order().ToList();
+            strata.AddRange(one._strata.Select(stratum => stratumOffset + localStrata.IndexOf(stratum)));
         }
         return new Outcomes(
             all[0].Kind, all[0].Classes, all[0].Unit, [.. all.SelectMany(one => one._labels)],
             [.. all.SelectMany(one => one._times)], [.. strata], [.. all.SelectMany(one => one._entries)]);
     }
 
-    private static double[] Bits(double[] labels, string name) => Array.TrueForAll(labels, label => label is 0 or 1)
+    private static double[] RequireBinary(double[] labels, string name) =>
+        Array.TrueForAll(labels, label => label is 0 or 1)
         ? labels
         : throw new ArgumentException("A label is neither 0 nor 1.", name);
 }

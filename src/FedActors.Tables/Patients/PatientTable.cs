@@ -52,7 +52,7 @@ public sealed class PatientTable
         _values = values;
         Outcomes = outcomes;
         if (unitOfRow is not null)
-            (_unitOfRow, _unitStarts) = (unitOfRow, StartsOf(unitOfRow, outcomes.Rows));
+            (_unitOfRow, _unitStarts) = (unitOfRow, FindUnitStarts(unitOfRow, outcomes.Rows));
     }
 
     public ImmutableArray<string> FeatureNames { get; }
@@ -97,19 +97,19 @@ public sealed class PatientTable
         var values = new double[_values.Count];
         for (var row = 0; row < Rows; row++)
         {
-            var into = values.AsSpan(row * Features, Features);
-            TensorPrimitives.Subtract(Row(row), centres, into);
-            TensorPrimitives.Divide<double>(into, scales, into);
+            var scaledRow = values.AsSpan(row * Features, Features);
+            TensorPrimitives.Subtract(Row(row), centres, scaledRow);
+            TensorPrimitives.Divide<double>(scaledRow, scales, scaledRow);
         }
         return new PatientTable(FeatureNames, values, Outcomes, _unitOfRow) { Weights = weights, Offsets = offsets };
     }
 
-    /// <summary>As <see cref="Rescale"/>, with the table's own weights and offsets. The last result is kept, because
+    /// <summary>As <see cref="Rescale"/>, with the table's own weights and offsets. The last result is cached, because
     /// each step of a fit needs the same.</summary>
     public PatientTable Standardise(double[] centres, double[] scales)
     {
-        if (_standardised is { } known && known.Centres.SequenceEqual(centres) && known.Scales.SequenceEqual(scales))
-            return known.Table;
+        if (_standardised is { } cached && cached.Centres.SequenceEqual(centres) && cached.Scales.SequenceEqual(scales))
+            return cached.Table;
         var table = Rescale(centres, scales, Weights, Offsets);
         _standardised = new Standardised(centres, scales, table);
         return table;
@@ -156,7 +156,7 @@ public sealed class PatientTable
 
     /// <summary>The largest eigenvalue of X'X / rows, where X has a last column of ones. A gradient step of a linear
     /// regression diverges if its rate is above 2 divided by this value. Estimated from below, and once.</summary>
-    public double LargestCurvature => _largestCurvature ??= LargestCurvatureOf();
+    public double LargestCurvature => _largestCurvature ??= EstimateLargestCurvature();
 
     /// <summary>
     /// Joins the rows of all <paramref name="tables"/>, one table after the other. Patients of different tables stay
@@ -169,11 +169,11 @@ public sealed class PatientTable
             throw new ArgumentException("Tables must be non-empty and have the same features.", nameof(tables));
         return new PatientTable(
             tables[0].FeatureNames, Outcomes.Concat([.. tables.Select(table => table.Outcomes)]),
-            Joined([.. tables.Select(table => table._values)]),
-            tables.All(table => table._unitOfRow is null) ? null : UnitsOf(tables));
+            ConcatValues([.. tables.Select(table => table._values)]),
+            tables.All(table => table._unitOfRow is null) ? null : ConcatUnits(tables));
     }
 
-    private static ArraySegment<double> Joined(List<ArraySegment<double>> parts)
+    private static ArraySegment<double> ConcatValues(List<ArraySegment<double>> parts)
     {
         var length = parts.Sum(part => part.Count);
         if (parts.Zip(parts.Skip(1), (one, next) => one.Array == next.Array && one.Offset + one.Count == next.Offset)
@@ -189,20 +189,20 @@ public sealed class PatientTable
         return values;
     }
 
-    private static int[] UnitsOf(IReadOnlyList<PatientTable> tables)
+    private static int[] ConcatUnits(IReadOnlyList<PatientTable> tables)
     {
         var units = new List<int>();
-        var before = 0;
+        var unitOffset = 0;
         foreach (var table in tables)
         {
             for (var row = 0; row < table.Rows; row++)
-                units.Add(before + table.UnitOf(row));
-            before += table.Units;
+                units.Add(unitOffset + table.UnitOf(row));
+            unitOffset += table.Units;
         }
         return [.. units];
     }
 
-    private static int[] StartsOf(int[] unitOfRow, int rows)
+    private static int[] FindUnitStarts(int[] unitOfRow, int rows)
     {
         var starts = new List<int>();
         for (var row = 0; row < unitOfRow.Length; row++)
@@ -219,9 +219,9 @@ public sealed class PatientTable
                 $"There are {unitOfRow.Length} patient numbers for {rows} rows.", nameof(unitOfRow));
     }
 
-    // Power iteration (Golub and Van Loan, Matrix Computations, section 7.3). Its start has no pattern, so that the
-    // start is not at a right angle to the direction of the largest curvature.
-    private double LargestCurvatureOf()
+    // Power iteration (Golub and Van Loan, Matrix Computations, section 7.3). The start vector uses the golden ratio,
+    // so that it is unlikely to be orthogonal to the leading eigenvector.
+    private double EstimateLargestCurvature()
     {
         var next = Enumerable.Range(1, Features + 1).Select(k => 0.5 + k * 0.6180339887498949 % 1).ToArray();
         var direction = new double[next.Length];
@@ -231,9 +231,9 @@ public sealed class PatientTable
             Array.Clear(next);
             for (var row = 0; row < Rows; row++)
             {
-                var score = (DeterministicSum.Dot(Row(row), direction.AsSpan(..^1)) + direction[^1]) / Rows;
-                TensorPrimitives.MultiplyAdd(Row(row), score, next.AsSpan(..^1), next.AsSpan(..^1));
-                next[^1] += score;
+                var projection = (DeterministicSum.Dot(Row(row), direction.AsSpan(..^1)) + direction[^1]) / Rows;
+                TensorPrimitives.MultiplyAdd(Row(row), projection, next.AsSpan(..^1), next.AsSpan(..^1));
+                next[^1] += projection;
             }
         }
         return Math.Sqrt(DeterministicSum.Dot(next, next));

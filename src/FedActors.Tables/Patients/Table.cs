@@ -12,8 +12,8 @@ namespace FedActors.Tables.Patients;
 /// <param name="Columns">In the order of the query. Their names differ, also without upper and lower case.</param>
 public sealed record Table(ImmutableArray<Column> Columns, int Rows)
 {
-    /// <summary>For each row, its patient's <see cref="KeyedHoldout.HashPatients(IReadOnlyList{string})">lot</see>.
-    /// Null if the rows have not been assigned to patients.</summary>
+    /// <summary>For each row, the <see cref="KeyedHoldout.HashPatients(IReadOnlyList{string})">keyed hash</see> of its
+    /// patient. Null if the rows have not been assigned to patients.</summary>
     public Lazy<ulong[]>? PatientHashes { get; init; }
 
     /// <summary>For each row, a public number that follows from its patient alone. It decides who is a validation
@@ -52,12 +52,12 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     }
 
     /// <summary>The table with a change to some of its columns of text.</summary>
-    public Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
+    public Table WithTexts(Func<Column, bool> predicate, Func<Column, Column> change) => this with
     {
-        Columns = [.. Columns.Select(column => column.IsText && which(column) ? change(column) : column)],
+        Columns = [.. Columns.Select(column => column.IsText && predicate(column) ? change(column) : column)],
     };
 
-    /// <summary>1 for a word that means yes, 0 for one that means no, else NaN.</summary>
+    /// <summary>Parses a boolean: 1 for true, yes or 1; 0 for false, no or 0; otherwise NaN.</summary>
     public static double AnswerOf(string word) => word.ToUpperInvariant() switch
     {
         "TRUE" or "YES" => 1,
@@ -66,7 +66,7 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     };
 }
 
-/// <summary>A column of numbers, or of words. Immutable.</summary>
+/// <summary>An immutable column of numbers, or of dictionary-encoded strings.</summary>
 public sealed partial class Column
 {
     // Codes with so few values can contain a letter.
@@ -76,7 +76,7 @@ public sealed partial class Column
 
     private const int RowsInSample = 10_000;
 
-    // Making one long array longer would copy it, which takes about as long as reading the values.
+    // Numbers are stored in blocks, because growing a single array would take about as long as reading the values.
     private const int BlockBits = 16;
 
     // Swiss and French thousands: an apostrophe, or a space that does not break.
@@ -88,12 +88,15 @@ public sealed partial class Column
     private bool _isGuessedText;
     private Tuple<double, double>? _range;
 
+    // Matches 1,234 and 1,234,567.8.
     [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$")]
     private static partial Regex EnglishThousands();
 
+    // Matches 1.234,5. The decimal comma is required.
     [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(\.\d{3})+,\d+$")]
     private static partial Regex GermanThousands();
 
+    // Matches each separator in 1'234'567.
     [GeneratedRegex(@"(?<=^[+-]?[1-9]\d{0,2}(" + OtherMark + @"\d{3})*)" + OtherMark + @"(?=\d{3}(\D|$))")]
     private static partial Regex OtherThousands();
 
@@ -143,11 +146,10 @@ public sealed partial class Column
     /// <summary>Whether the database returned text.</summary>
     public bool IsText => _numbers is null;
 
-    /// <summary>
-    /// Whether the values count as words. Text counts as numbers if it has decimal commas, or if nearly all of many
-    /// different words are numbers. If all words are numbers with a point, the query made them text on purpose. But the
-    /// database also makes text of numbers because of spaces, or of marks for missing values. These count as numbers.
-    /// </summary>
+    /// <summary>Whether the column is categorical. Text counts as numeric if it has decimal commas, if nearly all of
+    /// many distinct values are numbers, or if the database chose text only because of spaces or missing-value markers.
+    /// Text that consists entirely of plain numbers is categorical, because the query must have cast it on
+    /// purpose.</summary>
     public bool HoldsWords
     {
         get
@@ -156,12 +158,13 @@ public sealed partial class Column
                 return false;
             if (Declared is not null)
                 return true;
-            var words = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasUnclearComma(word)).Count();
-            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length
+            var nonNumericCount = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasUnclearComma(word))
+                .Count();
+            if (_isGuessedText && (nonNumericCount > 0 || PaddedRows.Count > 0) && nonNumericCount < Words.Length
                 && HasOnlyNumbersOrMissing)
                 return false;
-            return words > 0
-                ? words > Words.Length / 10 || Words.Length <= FewWords
+            return nonNumericCount > 0
+                ? nonNumericCount > Words.Length / 10 || Words.Length <= FewWords
                 : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
         }
     }
@@ -184,7 +187,8 @@ public sealed partial class Column
     /// <summary>The number that each of <see cref="Words"/> spells; NaN if it spells none.</summary>
     public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words);
 
-    /// <summary>The same column, if the database and not the query made text of it.</summary>
+    /// <summary>Returns a copy that records that the database inferred the type text, and the query did not request
+    /// it.</summary>
     public Column AsGuessedText() =>
         new(Name, _codes, Words) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
 
@@ -199,17 +203,17 @@ public sealed partial class Column
     private double NumberOfWord(int row) => _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
 
     /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
-    /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
+    /// <param name="destination">As long as <paramref name="rows"/>; overwritten.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Numbers(ReadOnlySpan<int> rows, Span<double> into)
+    public void Numbers(ReadOnlySpan<int> rows, Span<double> destination)
     {
         for (var i = 0; i < rows.Length; i++)
-            into[i] = Number(rows[i]);
+            destination[i] = Number(rows[i]);
     }
 
     /// <summary>The smallest and the largest number; NaN if there is none.</summary>
-    /// <param name="all">The number of rows in the table.</param>
-    public Tuple<double, double> Range(int all)
+    /// <param name="rowCount">The number of rows in the table.</param>
+    public Tuple<double, double> Range(int rowCount)
     {
         if (_range is not null)
             return _range;
@@ -217,7 +221,7 @@ public sealed partial class Column
         var max = double.NaN;
         foreach (var (k, block) in (_numbers ?? [[.. NumbersOfWords]]).Index())
         {
-            var numbers = block.AsSpan(0, Math.Min(block.Length, all - k * RowsInBlock));
+            var numbers = block.AsSpan(0, Math.Min(block.Length, rowCount - k * RowsInBlock));
             foreach (var value in numbers)
             {
                 // False for nearly all values, so that the processor can work ahead.
@@ -229,11 +233,11 @@ public sealed partial class Column
     }
 
     /// <summary>The numbers of some thousand rows from all over the table, the smallest first.</summary>
-    /// <param name="all">The number of rows in the table.</param>
-    internal List<double> SortedSample(int all)
+    /// <param name="rowCount">The number of rows in the table.</param>
+    internal List<double> SortedSample(int rowCount)
     {
         var values = new List<double>();
-        for (var row = 0; row < all; row += 1 + all / RowsInSample)
+        for (var row = 0; row < rowCount; row += 1 + rowCount / RowsInSample)
         {
             if (!double.IsNaN(Number(row)))
                 values.Add(Number(row));
@@ -283,19 +287,19 @@ public sealed partial class Column
     }
 
     /// <summary>The same column with other words.</summary>
-    /// <param name="wordFor">Two words can become one. Null stands for a missing value.</param>
-    public Column With(Func<string, string?> wordFor)
+    /// <param name="map">Two words can become one. Null stands for a missing value.</param>
+    public Column With(Func<string, string?> map)
     {
-        var different = new OrderedDictionary<string, int>();
-        int[] codes = [.. Words.Select(wordFor).Select(Number)];
-        return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. different.Keys]);
+        var newCodes = new OrderedDictionary<string, int>();
+        int[] codes = [.. Words.Select(map).Select(Number)];
+        return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. newCodes.Keys]);
 
         int Number(string? word)
         {
             if (word is null)
                 return -1;
-            different.TryAdd(word, different.Count);
-            return different[word];
+            newCodes.TryAdd(word, newCodes.Count);
+            return newCodes[word];
         }
     }
 
@@ -334,7 +338,8 @@ public sealed partial class Column
     // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma. Nothing else is guessed.
     private static double[] NumbersOf(ImmutableArray<string> words)
     {
-        var areDecimal = words.Any(word => word.Contains(',') && !double.IsNaN(NumberOf(word)));
-        return [.. words.Select(word => NumberOf(areDecimal && HasUnclearComma(word) ? word.Replace(',', '.') : word))];
+        var hasDecimalCommas = words.Any(word => word.Contains(',') && !double.IsNaN(NumberOf(word)));
+        return [.. words.Select(
+            word => NumberOf(hasDecimalCommas && HasUnclearComma(word) ? word.Replace(',', '.') : word))];
     }
 }

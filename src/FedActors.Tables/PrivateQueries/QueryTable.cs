@@ -1,5 +1,5 @@
 //  From a hospital's table to one patient at a time
-//      Computes every expression of a private query for every row, and replaces each unused row with a stand-in of
+//      Computes every expression of a private query for every row, and replaces each unused row with a dummy row of
 //      zeros. The query then runs for every sampled patient. So a patient costs the same work, selected or not.
 //  Proof:    FedActors.Core/Privacy/Clipping/ClippedSum.md
 
@@ -84,7 +84,7 @@ public sealed class QueryTable
         return starts;
     }
 
-    private static void KeepOrReplace(Span<double> values, bool isUsed)
+    private static void ZeroUnlessUsed(Span<double> values, bool isUsed)
     {
         foreach (ref var value in values)
             value = Subnormals.Flush(isUsed ? value : 0);
@@ -107,12 +107,12 @@ public sealed class QueryTable
         var isUsable = isSelected.ToArray();
         foreach (var rule in Columns.Rules)
         {
-            var holds = rule.Keeps.Evaluate(records);
+            var ruleValues = rule.Keeps.Evaluate(records);
             var isBroken = false;
-            for (var row = 0; row < holds.Length; row++)
+            for (var row = 0; row < ruleValues.Length; row++)
             {
-                isBroken |= isSelected[row] && holds[row] == 0;
-                isUsable[row] &= holds[row] == 1;
+                isBroken |= isSelected[row] && ruleValues[row] == 0;
+                isUsable[row] &= ruleValues[row] == 1;
             }
             if (isBroken)
                 BrokenRules.Add(rule);
@@ -124,17 +124,17 @@ public sealed class QueryTable
     {
         var first = _starts[patient];
         var end = _starts[patient + 1];
-        var usable = isUsable[first..end].Count(true);
-        var isUsed = usable > 0 && usable <= Columns.MaxRows;
-        HasExtraRows |= usable > Columns.MaxRows;
+        var usableRows = isUsable[first..end].Count(true);
+        var isUsed = usableRows > 0 && usableRows <= Columns.MaxRows;
+        HasExtraRows |= usableRows > Columns.MaxRows;
         if (isSelected[first..end].Contains(true))
             _statuses[patient] = isUsed ? PatientStatus.Used : PatientStatus.Dropped;
 
         for (var row = first; row < end; row++)
         {
             PrepareRow(row, isUsed && isUsable[row]);
-            var share = isUsable[row] ? 1.0 / usable : 0;
-            _weights[row] = isUsed ? share : 1.0 / (end - first);
+            var rowWeight = isUsable[row] ? 1.0 / usableRows : 0;
+            _weights[row] = isUsed ? rowWeight : 1.0 / (end - first);
         }
     }
 
@@ -144,9 +144,9 @@ public sealed class QueryTable
         var features = Columns.Features;
         for (var k = 0; k < features.Length; k++)
             terms[k] = features[k].Apply(terms[k]);
-        KeepOrReplace(terms, isUsed);
-        KeepOrReplace(_values.AsSpan(row * _valueCount, _valueCount), isUsed);
-        KeepOrReplace(_outcomes.AsSpan(row, 1), isUsed);
+        ZeroUnlessUsed(terms, isUsed);
+        ZeroUnlessUsed(_values.AsSpan(row * _valueCount, _valueCount), isUsed);
+        ZeroUnlessUsed(_outcomes.AsSpan(row, 1), isUsed);
     }
 
     private sealed class Vectors(QueryTable table, IPatientQuery query, INetworkOutputs? network) : IPatientVectors

@@ -7,8 +7,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation.BySubgroup;
 
-/// <summary>Writes the table <c>performance</c> of a test without differential privacy. Add the test of all patients
-/// first.</summary>
+/// <summary>Builds the table <c>performance</c> of an evaluation without differential privacy. Call
+/// <see cref="AddAll"/> first.</summary>
 /// <param name="result">Rounds the counts.</param>
 internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
 {
@@ -21,7 +21,7 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     private bool HasClasses => goal.Target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
 
     /// <summary>Adds the rows of all patients.</summary>
-    /// <param name="sums">Both sums of their test.</param>
+    /// <param name="sums">The totals of both rounds of the evaluation.</param>
     public void AddAll(EvaluationSums sums)
     {
         var evaluator = Evaluator.Create(goal);
@@ -43,7 +43,8 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
     public void AddSmall(string variable, string level) =>
         _rows.Add(new PerformanceRow(variable, level, Class: "", PublishedCount.Hidden));
 
-    /// <summary>Adds the metrics of a script to the row of a group. Without predictions, that row is new.</summary>
+    /// <summary>Adds a script's custom metrics to the row of a group. Creates the row if the script returned no
+    /// predictions.</summary>
     /// <param name="sums">One for each declared metric.</param>
     public void AddOwn(string variable, string level, IReadOnlyList<MetricSums> sums)
     {
@@ -53,24 +54,29 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
             index = _rows.Count;
             _rows.Add(new PerformanceRow(variable, level, Class: "", result.RoundTotal(sums[0].Tested)));
         }
-        _rows[index] = _rows[index] with { Own = [.. sums.SelectMany(WriteOwn)] };
+        _rows[index] = _rows[index] with { Own = [.. sums.SelectMany(CreateCustomMetricColumns)] };
     }
 
     public ResultTable Write()
     {
-        // The row of a class has none of the script's metrics.
-        var blank = _rows[0].Own.Select(figure => figure with { Value = double.NaN }).ToImmutableArray();
-        return PerformanceRow.Table.Write(_rows.Select(row => row.Own.IsEmpty ? row with { Own = blank } : row));
+        // Per-class rows have no custom metrics, but need the same columns as the other rows.
+        var emptyMetrics = _rows[0].Own.Select(metric => metric with { Value = double.NaN }).ToImmutableArray();
+        return PerformanceRow.Table.Write(_rows.Select(row => row.Own.IsEmpty ? row with { Own = emptyMetrics } : row));
     }
 
-    private NamedValue[] WriteOwn(MetricSums sums)
+    private NamedValue[] CreateCustomMetricColumns(MetricSums sums)
     {
         var name = sums.Metric.Name;
-        var own = sums.Estimate(Small.Minimum) ?? new CustomMetric(sums.Metric, double.NaN, double.NaN, double.NaN, 0);
-        return [new($"{name}.mean", own.Mean), new($"{name}.low", own.Low), new($"{name}.high", own.High)];
+        var estimate = sums.Estimate(Small.Minimum);
+        return
+        [
+            new($"{name}.mean", estimate?.Mean ?? double.NaN),
+            new($"{name}.low", estimate?.Low ?? double.NaN),
+            new($"{name}.high", estimate?.High ?? double.NaN),
+        ];
     }
 
-    private PerformanceRow WriteWhole(string variable, TestedGroup group)
+    private PerformanceRow CreateSummaryRow(string variable, TestedGroup group)
     {
         var metrics = group.Metrics;
         var auroc = metrics.AurocInterval ?? metrics.MacroAurocInterval ?? NoInterval;
@@ -97,36 +103,36 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
 
     private void AddGroup(string variable, TestedGroup group)
     {
-        var whole = WriteWhole(variable, group);
+        var summaryRow = CreateSummaryRow(variable, group);
         if (!HasClasses && group.Outputs is [var risk])
-            whole = AddOutput(whole, risk) with { Events = Small.Round(risk.Found.Patients) };
-        _rows.Add(whole);
+            summaryRow = WithOutputMetrics(summaryRow, risk) with { Events = Small.Round(risk.Found.Patients) };
+        _rows.Add(summaryRow);
         if (!HasClasses)
             return;
         foreach (var (output, sums) in group.Outputs.Index())
         {
             var patients = sums.Found.Patients;
             var row = new PerformanceRow(variable, group.Level, goal.Target.Classes[output], Small.Round(patients));
-            _rows.Add(Small.IsSmall(patients) ? row : AddOutput(row, sums));
+            _rows.Add(Small.IsSmall(patients) ? row : WithOutputMetrics(row, sums));
         }
     }
 
-    private PerformanceRow AddOutput(PerformanceRow row, OutputSums sums)
+    private PerformanceRow WithOutputMetrics(PerformanceRow row, OutputSums sums)
     {
         var auroc = sums.AurocInterval;
-        var found = sums.Found.BoundShare();
+        var sensitivity = sums.Found.BoundShare();
         row = row with
         {
             Auroc = sums.Ranks.Auroc,
             AurocLow = auroc.Low,
             AurocHigh = auroc.High,
             Sensitivity = sums.Found.Value,
-            SensitivityLow = found.Low,
-            SensitivityHigh = found.High,
+            SensitivityLow = sensitivity.Low,
+            SensitivityHigh = sensitivity.High,
             PredictedRisk = sums.Risk.Value,
             ObservedRisk = sums.ObservedRisk,
         };
-        // The confusion matrix has the false alarms of a class.
+        // Omit the specificity of a class: the confusion matrix already reports its false positives.
         if (goal.Target.Kind == OutcomeKind.Class)
             return row;
         var (low, high) = sums.Cleared.BoundShare();

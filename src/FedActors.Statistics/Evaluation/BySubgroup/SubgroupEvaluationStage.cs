@@ -1,10 +1,10 @@
-//  The test by class and subgroup, without noise
+//  The evaluation by class and subgroup, without differential privacy
 //      1. Count the tested patients of each level. A small level gets no estimate, and stays out of the sums.
 //      2. Count the scores of each group in bins, if the outcome has an AUROC.
-//      3. Add the ratios of each group, as the test of all patients does.
+//      3. Add the ratios of each group, as the overall evaluation does.
 //      4. Add the metrics that a script has computed itself, if the job declares any.
 //      The classes of all patients need no sum of their own.
-//  Bins:     they hold equal shares of all tested patients. Rows in one bin count as tied.
+//  Bins:     quantiles of the scores of all evaluated patients. Rows in one bin count as tied.
 
 using System.Collections.Immutable;
 using FedActors.Core.Results;
@@ -21,30 +21,30 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation.BySubgroup;
 
-/// <summary>Gives the table <c>performance</c>. It follows the test of all patients.</summary>
+/// <summary>Produces the table <c>performance</c>. This stage runs after the overall evaluation.</summary>
 public sealed class SubgroupEvaluationStage : IAnalysis
 {
-    private const long MaxNumbers = 4_000_000;
+    private const long MaxVectorLength = 4_000_000;
 
-    // The first answer begins with the hospitals that do not know the row of each prediction.
+    // The first vector starts with the number of hospitals whose script returned predictions in an unknown row order.
     private const int UnorderedAt = 0, LevelsAt = 1;
 
     private readonly JobContext _job;
     private readonly TestSubgroups _subgroups;
     private readonly TargetPlan _target;
-    private readonly Func<AnalysisState, EvaluatedModel> _modelIn;
+    private readonly Func<AnalysisState, EvaluatedModel> _getModel;
 
     /// <param name="target">As the job is signed.</param>
-    /// <param name="modelIn">The same as that of the test of all patients.</param>
+    /// <param name="getModel">Returns the model that the overall evaluation used.</param>
     /// <exception cref="FaultException">The sums would be too long.</exception>
     public SubgroupEvaluationStage(
-        JobContext job, TestSubgroups subgroups, TargetPlan target, Func<AnalysisState, EvaluatedModel> modelIn)
+        JobContext job, TestSubgroups subgroups, TargetPlan target, Func<AnalysisState, EvaluatedModel> getModel)
     {
         _job = job;
         _subgroups = subgroups;
         _target = target;
-        _modelIn = modelIn;
-        if (MeasurePredictions() > MaxNumbers)
+        _getModel = getModel;
+        if (MeasurePredictions() > MaxVectorLength)
             throw SettingFault.Refuse(AnalysisFaults.TableTooLarge, subgroups.Key,
                 "The subgroups have too many levels for so many classes.", "Choose subgroups with fewer levels.");
     }
@@ -67,8 +67,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
 
     public Step? NextStep(AnalysisState state)
     {
-        var isTested = HasPredictions(state) || !OwnSumsIn(state).IsEmpty;
-        if (_subgroups.Variables.IsEmpty || !isTested || Ask(state) is not { } question)
+        var isEvaluated = HasPredictions(state) || !OwnSumsIn(state).IsEmpty;
+        if (_subgroups.Variables.IsEmpty || !isEvaluated || Ask(state) is not { } question)
             return null;
         return new SumStep("subgroups", _job, question) { Patients = CountPatients(state) };
     }
@@ -85,44 +85,44 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     {
         if (result.Metrics is null)
             return result;
-        var found = state.Find<SubgroupSums>();
+        var subgroupSums = state.Find<SubgroupSums>();
         var hasPredictions = HasPredictions(state);
         var hasClasses = hasPredictions && _target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
-        if (found is null && !hasClasses)
+        if (subgroupSums is null && !hasClasses)
             return result;
 
-        var table = new PerformanceTable(_modelIn(state).Goal, result);
+        var table = new PerformanceTable(_getModel(state).Goal, result);
         if (hasPredictions)
             table.AddAll(state.Find<EvaluationSums>()!);
-        if (found?.Own is not null || !hasPredictions)
+        if (subgroupSums?.Own is not null || !hasPredictions)
             table.AddOwn(PerformanceRow.All, level: "", OwnSumsIn(state));
-        if (found is null)
+        if (subgroupSums is null)
             return result.Add(table.Write());
 
         foreach (var (k, variable) in _subgroups.Variables.Index())
         {
-            if (hasPredictions && found.Measures is { } measures)
-                table.Add(variable.Name, [.. Bind(state).Read(k, found.Ranks, measures)]);
-            var ownSums = found.Own is { } own ? BindOwn(state).Read(k, own) : [];
-            foreach (var (level, sums) in found.Levels[k].Zip(ownSums))
+            if (hasPredictions && subgroupSums.Measures is { } measures)
+                table.Add(variable.Name, [.. Bind(state).Read(k, subgroupSums.Ranks, measures)]);
+            var customSums = subgroupSums.Own is { } customTotals ? BindOwn(state).Read(k, customTotals) : [];
+            foreach (var (level, sums) in subgroupSums.Levels[k].Zip(customSums))
                 table.AddOwn(variable.Name, level.Name, sums);
-            foreach (var level in found.SmallLevels[k])
+            foreach (var level in subgroupSums.SmallLevels[k])
                 table.AddSmall(variable.Name, level);
         }
-        return Explain(result, found).Add(table.Write());
+        return Explain(result, subgroupSums).Add(table.Write());
     }
 
     private static bool HasPredictions(AnalysisState state) => state.Find<EvaluationSums>()?.Measures is not null;
 
     private static SubgroupSums Find(AnalysisState state) => state.Find<SubgroupSums>()!;
 
-    private static JobResult Explain(JobResult result, SubgroupSums found)
+    private static JobResult Explain(JobResult result, SubgroupSums subgroupSums)
     {
-        foreach (var note in found.Notes)
+        foreach (var note in subgroupSums.Notes)
             result = result.Warn(EvaluationFaults.SubgroupsChanged, note.Text, note.Variables);
         result = result.Explain("Each subgroup was tested like all patients, with the same model and threshold. "
             + "The intervals have no correction for the number of subgroups.");
-        return found.Own is null
+        return subgroupSums.Own is null
             ? result
             : result.Explain("The subgroups take the values of the script's metrics in the order of patients.csv.");
     }
@@ -138,22 +138,22 @@ public sealed class SubgroupEvaluationStage : IAnalysis
 
     private Stage FindStage(AnalysisState state)
     {
-        if (state.Find<SubgroupSums>() is not { } found)
+        if (state.Find<SubgroupSums>() is not { } subgroupSums)
             return Stage.Levels;
-        if (found.Levels.All(levels => levels.IsEmpty))
+        if (subgroupSums.Levels.All(levels => levels.IsEmpty))
             return Stage.Done;
-        if (!HasPredictions(state) || found.Measures is not null)
-            return found.Own is null && !OwnSumsIn(state).IsEmpty ? Stage.Own : Stage.Done;
-        var needsRanks = Evaluator.Create(_modelIn(state).Goal).RankedOutputs > 0;
-        return needsRanks && found.Ranks.Length == 0 ? Stage.Ranks : Stage.Measures;
+        if (!HasPredictions(state) || subgroupSums.Measures is not null)
+            return subgroupSums.Own is null && !OwnSumsIn(state).IsEmpty ? Stage.Own : Stage.Done;
+        var needsRanks = Evaluator.Create(_getModel(state).Goal).RankedOutputs > 0;
+        return needsRanks && subgroupSums.Ranks.Length == 0 ? Stage.Ranks : Stage.Measures;
     }
 
     private TableQuestion? Ask(AnalysisState state) => FindStage(state) switch
     {
-        Stage.Levels => AskForLevels(_modelIn(state).Predict, HasPredictions(state)),
+        Stage.Levels => AskForLevels(_getModel(state).Predict, HasPredictions(state)),
         Stage.Ranks => Bind(state).AskForRanks(),
         Stage.Measures => Bind(state).AskForMeasures(Find(state).Ranks),
-        Stage.Own => BindOwn(state).Ask(_modelIn(state).Predict),
+        Stage.Own => BindOwn(state).Ask(_getModel(state).Predict),
         _ => null,
     };
 
@@ -164,16 +164,16 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         async ValueTask<double[]> CountAsync(JobPatients patients, CancellationToken cancellationToken)
         {
             var rows = await predict.RepeatAsync(patients, cancellationToken);
-            var tested = hasPredictions ? rows.TableRows[..rows.Truth.Rows] : rows.TableRows;
-            List<double> answer = [rows.Match == OutcomeMatch.SameRows ? 0 : 1];
+            var evaluatedRows = hasPredictions ? rows.TableRows[..rows.Truth.Rows] : rows.TableRows;
+            List<double> vector = [rows.Match == OutcomeMatch.SameRows ? 0 : 1];
             foreach (var variable in _subgroups.Variables)
             {
                 var counter = new PatientCounter(variable.Levels.Length);
-                foreach (var (row, level) in variable.Assign(tested, patients.Train.Table).Index())
+                foreach (var (row, level) in variable.Assign(evaluatedRows, patients.Train.Table).Index())
                     counter.Add(level, rows.PatientsOf(row + 1));
-                answer.AddRange(counter.Counts);
+                vector.AddRange(counter.Counts);
             }
-            return [.. answer];
+            return [.. vector];
         }
     }
 
@@ -199,20 +199,20 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     private SubgroupSums PlanLevels(SubgroupSums planned, SubgroupVariable variable, double[] patients)
     {
         var minimum = _job.MinimumCount;
-        var tested = variable.Levels.Select((name, index) => new TestedLevel(name, index))
+        var largeLevels = variable.Levels.Select((name, index) => new TestedLevel(name, index))
             .Where(level => patients[level.Index] >= minimum);
-        var small = variable.Levels.Where((_, position) => new SmallCounts(minimum).IsSmall(patients[position]))
+        var smallLevels = variable.Levels.Where((_, position) => new SmallCounts(minimum).IsSmall(patients[position]))
             .ToList();
-        if (small.Count == 0)
-            return planned.Add([.. tested], [], note: null);
+        if (smallLevels.Count == 0)
+            return planned.Add([.. largeLevels], [], note: null);
         var text = $"These levels of the subgroup '{variable.Name}' have fewer than "
-            + $"{minimum} tested patients, and no estimates: {TruncatedList.Quote(small)}. {SmallCounts.Remedies}";
-        return planned.Add([.. tested], [.. small], new ChangeNote(text, [variable.Name]));
+            + $"{minimum} tested patients, and no estimates: {TruncatedList.Quote(smallLevels)}. {SmallCounts.Remedies}";
+        return planned.Add([.. largeLevels], [.. smallLevels], new ChangeNote(text, [variable.Name]));
     }
 
     private SubgroupQuestion Bind(AnalysisState state)
     {
-        var model = _modelIn(state);
+        var model = _getModel(state);
         var histogram = state.Find<EvaluationSums>()!.Histogram;
         return new SubgroupQuestion(model, Evaluator.Create(model.Goal), _subgroups, Find(state).Levels, histogram);
     }
@@ -234,7 +234,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
 
         public double[]? Own { get; init; }
 
-        public SubgroupSums Add(ImmutableArray<TestedLevel> levels, ImmutableArray<string> small, ChangeNote? note) =>
-            new(Levels.Add(levels), SmallLevels.Add(small), note is null ? Notes : Notes.Add(note));
+        public SubgroupSums Add(
+            ImmutableArray<TestedLevel> levels, ImmutableArray<string> smallLevels, ChangeNote? note) =>
+            new(Levels.Add(levels), SmallLevels.Add(smallLevels), note is null ? Notes : Notes.Add(note));
     }
 }

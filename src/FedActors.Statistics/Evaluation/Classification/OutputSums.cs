@@ -5,8 +5,8 @@ using FedActors.Tables.Inputs;
 namespace FedActors.Statistics.Evaluation.Classification;
 
 /// <summary>The totals of one class, one label, or the risk of yes or no, in one group of patients.</summary>
-/// <param name="Found">The share of its cases for which the model decides so: the sensitivity.</param>
-/// <param name="Cleared">The share of the other cases for which it does not: the specificity.</param>
+/// <param name="Found">The proportion of positive cases that the model predicts as positive.</param>
+/// <param name="Cleared">The proportion of negative cases that the model predicts as negative.</param>
 /// <param name="Risk">The mean predicted probability.</param>
 internal sealed record OutputSums(Ranks Ranks, RatioSums Influence, RatioSums Found, RatioSums Cleared, RatioSums Risk)
 {

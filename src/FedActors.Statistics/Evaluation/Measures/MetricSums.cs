@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 //  The mean of a declared metric, from sums over hospitals
 //      A script gives one value for each held-out patient. Each value is rounded to a billionth of the metric's range.
-//      The hospital adds these whole numbers and their squares, so the sums are exact in any order.
+//      The hospital adds these integers and their squares, so the sums are exact in any order.
 //  Interval: Student's, for a mean over independent patients, cut to the metric's range.
 //  Layout:   four sums, each as three digits of 32 bits.
 //  Error:    at most 5e-10 of the range.
@@ -11,7 +11,8 @@ using MathNet.Numerics.Distributions;
 
 namespace FedActors.Statistics.Evaluation.Measures;
 
-/// <summary>What one hospital, or all together, measured of a declared metric.</summary>
+/// <summary>The exact sums from which a custom metric's mean and interval follow, for one hospital or for
+/// all.</summary>
 /// <param name="Tested">The held-out patients.</param>
 public sealed record MetricSums(Metric Metric, long Tested)
 {
@@ -19,13 +20,13 @@ public sealed record MetricSums(Metric Metric, long Tested)
     public const int Length = 4 * Digits;
 
     private const int Digits = 3, DigitBits = 32;
-    private const long Steps = 1_000_000_000;
+    private const long QuantisationSteps = 1_000_000_000;
 
     // Arithmetic in binary32 can miss the end of a range by this share of it.
-    private const double Slack = 1e-6;
+    private const double RangeTolerance = 1e-6;
 
     /// <summary>Each value is rounded to a multiple of this.</summary>
-    public double Step => (Metric.Maximum - Metric.Minimum) / Steps;
+    public double Step => (Metric.Maximum - Metric.Minimum) / QuantisationSteps;
 
     /// <summary>The patients who have a value.</summary>
     public long Patients { get; private init; }
@@ -47,27 +48,27 @@ public sealed record MetricSums(Metric Metric, long Tested)
         };
     }
 
-    /// <summary>Whether two tests of the same patients have nearly the same mean.</summary>
-    /// <param name="share">The largest difference, as a share of the metric's range.</param>
-    public bool IsNear(MetricSums other, double share)
+    /// <summary>Whether two evaluations of the same patients have nearly the same mean.</summary>
+    /// <param name="tolerance">The largest difference, as a share of the metric's range.</param>
+    public bool IsNear(MetricSums other, double tolerance)
     {
         var mean = (double)Sum / Math.Max(1, Patients);
         var otherMean = (double)other.Sum / Math.Max(1, other.Patients);
-        return Math.Abs(mean - otherMean) <= share * Steps;
+        return Math.Abs(mean - otherMean) <= tolerance * QuantisationSteps;
     }
 
     /// <summary>Reads the totals of <see cref="Write"/>.</summary>
     public static ImmutableArray<MetricSums> Read(ImmutableArray<Metric> metrics, ReadOnlySpan<double> totals)
     {
-        var numbers = totals[..(Length * metrics.Length)].ToArray().Chunk(Digits).Select(Join);
+        var numbers = totals[..(Length * metrics.Length)].ToArray().Chunk(Digits).Select(FromDigits);
         return [.. metrics.Zip(numbers.Chunk(Length / Digits), Restore)];
     }
 
     /// <summary>Writes one hospital's sums of several metrics for a secure sum.</summary>
-    public static void Write(IEnumerable<MetricSums> metrics, Span<double> answer)
+    public static void Write(IEnumerable<MetricSums> metrics, Span<double> vector)
     {
         var numbers = metrics.SelectMany(IEnumerable<Int128> (one) => [one.Tested, one.Patients, one.Sum, one.Squares]);
-        numbers.SelectMany(Split).ToArray().CopyTo(answer);
+        numbers.SelectMany(ToDigits).ToArray().CopyTo(vector);
     }
 
     /// <summary>The sums over the patients of both.</summary>
@@ -80,29 +81,30 @@ public sealed record MetricSums(Metric Metric, long Tested)
 
     /// <summary>The mean and its interval. Null if too few patients have a value, or if the sums contradict each
     /// other. The mean has the same bits on every platform.</summary>
-    /// <param name="min">The least number of patients, at least 1.</param>
-    public CustomMetric? Estimate(int min)
+    /// <param name="minPatients">The least number of patients, at least 1.</param>
+    public CustomMetric? Estimate(int minPatients)
     {
-        if (Patients < min || Patients > Tested || Sum < 0 || Sum > (Int128)Steps * Patients)
+        if (Patients < minPatients || Patients > Tested || Sum < 0 || Sum > (Int128)QuantisationSteps * Patients)
             return null;
         var width = Metric.Maximum - Metric.Minimum;
-        var mean = Metric.Minimum + width * ((double)Sum / ((double)Steps * Patients));
-        var spread = Patients * Squares - Sum * Sum;
-        if (Patients < 2 || spread < 0)
+        var mean = Metric.Minimum + width * ((double)Sum / ((double)QuantisationSteps * Patients));
+        var scaledVariance = Patients * Squares - Sum * Sum;
+        if (Patients < 2 || scaledVariance < 0)
             return new CustomMetric(Metric, mean, double.NaN, double.NaN, Patients);
-        var error = Step * Math.Sqrt((double)spread / (Patients - 1)) / Patients;
-        var reach = StudentT.InvCDF(0, 1, Patients - 1, 0.975) * error;
+        var standardError = Step * Math.Sqrt((double)scaledVariance / (Patients - 1)) / Patients;
+        var halfWidth = StudentT.InvCDF(0, 1, Patients - 1, 0.975) * standardError;
         return new CustomMetric(
-            Metric, mean, Math.Max(Metric.Minimum, mean - reach), Math.Min(Metric.Maximum, mean + reach), Patients);
+            Metric, mean, Math.Max(Metric.Minimum, mean - halfWidth), Math.Min(Metric.Maximum, mean + halfWidth),
+            Patients);
     }
 
     private static long Quantise(Metric metric, double value)
     {
-        var share = (value - metric.Minimum) / (metric.Maximum - metric.Minimum);
-        if (share is < -Slack or > 1 + Slack)
+        var fraction = (value - metric.Minimum) / (metric.Maximum - metric.Minimum);
+        if (fraction is < -RangeTolerance or > 1 + RangeTolerance)
             throw new FormatException($"A value of the metric '{metric.Name}' is outside the range of the job, "
                 + $"{metric.Minimum} to {metric.Maximum}. Limit the values in the script, or declare a wider range.");
-        return (long)Math.Round(Steps * Math.Clamp(share, 0, 1));
+        return (long)Math.Round(QuantisationSteps * Math.Clamp(fraction, 0, 1));
     }
 
     private static MetricSums Restore(Metric metric, Int128[] sums) => new(metric, (long)sums[0])
@@ -113,9 +115,9 @@ public sealed record MetricSums(Metric Metric, long Tested)
     };
 
     // The highest digit comes first.
-    private static IEnumerable<double> Split(Int128 number) =>
+    private static IEnumerable<double> ToDigits(Int128 number) =>
         Enumerable.Range(0, Digits).Reverse().Select(index => (double)(number >> DigitBits * index & uint.MaxValue));
 
-    private static Int128 Join(double[] digits) =>
+    private static Int128 FromDigits(double[] digits) =>
         digits.Aggregate(Int128.Zero, (number, digit) => (number << DigitBits) + (long)digit);
 }

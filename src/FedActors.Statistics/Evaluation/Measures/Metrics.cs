@@ -6,11 +6,9 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation.Measures;
 
-/// <summary>
-/// How a model did on cases whose outcome is known. A value is null if this kind of model does not have it, and NaN if
-/// it does not exist for these cases, as the AUROC if all cases have the same label.
-/// <para>If the hospitals counted together, all values follow from one open sum, never from one hospital.</para>
-/// </summary>
+/// <summary>The performance of a model on cases with known outcomes. A metric is null if it does not apply to this kind
+/// of model, and NaN if it is undefined for these cases, as the AUROC is if all labels are equal. In a federated
+/// evaluation, all values come from the total of a secure sum, never from a single hospital.</summary>
 public record Metrics
 {
     /// <summary>The probability that a case with label 1 scores above a case with label 0, ties half. Hospitals count
@@ -23,17 +21,17 @@ public record Metrics
 
     public double? AurocError { get; init; }
 
-    /// <summary>The share of right answers: with the threshold of the evaluation, or by the most probable class. When
-    /// hospitals count together, the threshold is one half.</summary>
+    /// <summary>The proportion of correct predictions, by the threshold of the evaluation or by the most probable
+    /// class.</summary>
     public double? Accuracy { get; init; }
 
     /// <summary>The mean of -log of the probability given to the truth, in nats.</summary>
     public double? LogLoss { get; init; }
 
-    /// <summary>The share of the cases with label 1 that the model found.</summary>
+    /// <summary>The true positive rate.</summary>
     public double? Sensitivity { get; init; }
 
-    /// <summary>The share of the cases with label 0 that the model cleared.</summary>
+    /// <summary>The true negative rate.</summary>
     public double? Specificity { get; init; }
 
     /// <summary>The root of the mean squared error, in the units of the column.</summary>
@@ -55,17 +53,17 @@ public record Metrics
     /// <summary>The number of cases; NaN if it is hidden.</summary>
     public double N { get; init; }
 
-    /// <summary>Cases with label 1 that the model did not find. Not a whole number in a mean.</summary>
+    /// <summary>The number of false negatives. A mean over models can be fractional.</summary>
     public double? Missed { get; init; }
 
-    /// <summary>Cases with label 0 that the model did not clear. Not a whole number in a mean.</summary>
+    /// <summary>The number of false positives. A mean over models can be fractional.</summary>
     public double? FalseAlarms { get; init; }
 
     /// <summary>Cases with an event.</summary>
     public double? Events { get; init; }
 
-    /// <summary>The metrics that the job declares, as far as they have a value. One of them hides a metric above that
-    /// has its name.</summary>
+    /// <summary>The custom metrics that the job declares and that have a value. A custom metric hides a built-in metric
+    /// of the same name.</summary>
     [JsonPropertyOrder(5)]
     public ImmutableArray<CustomMetric> Own { get; init; } = [];
 
@@ -96,11 +94,11 @@ public record Metrics
         get
         {
             var keys = new Dictionary<string, object?>();
-            foreach (var own in Own)
+            foreach (var custom in Own)
             {
-                keys[own.Metric.Name] = own.Mean;
-                if (own.FindInterval() is { } interval)
-                    keys[$"{own.Metric.Name}Interval"] = interval;
+                keys[custom.Metric.Name] = custom.Mean;
+                if (custom.FindInterval() is { } interval)
+                    keys[$"{custom.Metric.Name}Interval"] = interval;
             }
             return keys;
         }
@@ -111,18 +109,18 @@ public record Metrics
     public Metrics ToPlain() => new(this);
 
     /// <summary>These metrics with the counts that a job may publish.</summary>
-    public Metrics RoundCounts(SmallCounts small) => this with
+    public Metrics RoundCounts(SmallCounts smallCounts) => this with
     {
-        N = small.Round(N),
-        Events = Events is { } events ? small.Round(events).Value : null,
-        Own = [.. Own.Select(own => own with { Patients = small.Round(own.Patients) })],
+        N = smallCounts.Round(N),
+        Events = Events is { } events ? smallCounts.Round(events).Value : null,
+        Own = [.. Own.Select(custom => custom with { Patients = smallCounts.Round(custom.Patients) })],
     };
 
     /// <summary>The declared metrics, then those of the model's outcome. The first one is <see cref="Main"/>.</summary>
     public ImmutableArray<Metric> List()
     {
-        var ofOutcome = HasOnlyAccuracy ? [Metric.Accuracy] : Metric.ListFor(Outcome);
-        return [.. Own.Select(own => own.Metric).Concat(ofOutcome).DistinctBy(metric => metric.Name)];
+        var builtInMetrics = HasOnlyAccuracy ? [Metric.Accuracy] : Metric.ListFor(Outcome);
+        return [.. Own.Select(custom => custom.Metric).Concat(builtInMetrics).DistinctBy(metric => metric.Name)];
     }
 
     /// <summary>The metrics for one line of progress: the declared ones, and the first one of the outcome.</summary>
@@ -157,17 +155,18 @@ public record Metrics
     }
 
     /// <summary>The declared metric of this name; null if there is none.</summary>
-    public CustomMetric? FindOwn(Metric metric) => Own.FirstOrDefault(own => own.Metric.Name == metric.Name);
+    public CustomMetric? FindOwn(Metric metric) => Own.FirstOrDefault(custom => custom.Metric.Name == metric.Name);
 
-    /// <summary>The figures with the declared metrics that have enough patients; null if there is no metric at all.
-    /// </summary>
-    /// <param name="figures">From predictions; null if there are none.</param>
-    public static Metrics? AddOwn(Metrics? figures, ImmutableArray<MetricSums> own, int minPatients)
+    /// <summary>Returns the metrics with those custom metrics that have enough patients; null if there is no metric at
+    /// all.</summary>
+    /// <param name="metrics">From predictions; null if there are none.</param>
+    public static Metrics? AddOwn(Metrics? metrics, ImmutableArray<MetricSums> custom, int minPatients)
     {
-        ImmutableArray<CustomMetric> means = [.. own.Select(sums => sums.Estimate(minPatients)).OfType<CustomMetric>()];
+        ImmutableArray<CustomMetric> means =
+            [.. custom.Select(sums => sums.Estimate(minPatients)).OfType<CustomMetric>()];
         if (means.IsEmpty)
-            return figures;
-        return (figures ?? new Metrics { N = own.Max(sums => sums.Tested) }) with { Own = means };
+            return metrics;
+        return (metrics ?? new Metrics { N = custom.Max(sums => sums.Tested) }) with { Own = means };
     }
 
     /// <summary>The mean of each value of models evaluated on the same cases; NaN if one of them is.</summary>
@@ -191,9 +190,9 @@ public record Metrics
             Missed = all.Average(one => one.Missed),
             FalseAlarms = all.Average(one => one.FalseAlarms),
             Events = all.Average(one => one.Events),
-            Own = [.. all.First().Own.Select(own => own with
+            Own = [.. all.First().Own.Select(custom => custom with
             {
-                Mean = all.Average(one => one.Of(own.Metric)),
+                Mean = all.Average(one => one.Of(custom.Metric)),
                 Low = double.NaN,
                 High = double.NaN,
             })],

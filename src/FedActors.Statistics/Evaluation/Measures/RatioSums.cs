@@ -9,20 +9,24 @@ using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Evaluation.Measures;
 
+/// <summary>A ratio of two sums over patients, with its standard error.</summary>
 /// <param name="Denominator">The sum of B.</param>
-/// <param name="Patients">Those who add to the denominator.</param>
+/// <param name="Patients">The number of patients who contribute to the denominator.</param>
 internal sealed record RatioSums(double Value, double Error, double Denominator, double Patients)
 {
     /// <summary>The reals of one ratio in a <see cref="SumVector"/>.</summary>
     public const int Length = 6;
 
+    // The index of each sum within these reals.
+    private const int SumA = 0, SumB = 1, SumAA = 2, SumAB = 3, SumBB = 4, PatientCount = 5;
+
     /// <summary>The sum of A.</summary>
     public double Numerator => Denominator == 0 ? 0 : Value * Denominator;
 
-    /// <summary>Adds the share of hits among the rows that count.</summary>
+    /// <summary>Adds the proportion of hits among the eligible rows.</summary>
     public static void AddShare(
-        SumVector vector, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> counts) =>
-        Add(vector, ratio, rows, row => counts(row) && isHit(row) ? 1 : 0, row => counts(row) ? 1 : 0);
+        SumVector vector, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> isEligible) =>
+        Add(vector, ratio, rows, row => isEligible(row) && isHit(row) ? 1 : 0, row => isEligible(row) ? 1 : 0);
 
     /// <summary>Adds the mean of a value over all rows.</summary>
     public static void AddMean(SumVector vector, int ratio, Predictions rows, Func<int, double> value) =>
@@ -30,23 +34,23 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
 
     /// <param name="ratio">The number of the ratio in the sum vector, from 0.</param>
     public static void Add(
-        SumVector vector, int ratio, Predictions rows, Func<int, double> above, Func<int, double> below)
+        SumVector vector, int ratio, Predictions rows, Func<int, double> numerator, Func<int, double> denominator)
     {
         var sums = vector.Reals.AsSpan(ratio * Length, Length);
         var patients = rows.Patients.Span;
         double a = 0, b = 0;
         for (var row = 0; row < rows.Truth.Rows; row++)
         {
-            a += above(row);
-            b += below(row);
+            a += numerator(row);
+            b += denominator(row);
             if (row + 1 < patients.Length && patients[row + 1] == patients[row])
                 continue;
-            sums[0] += a;
-            sums[1] += b;
-            sums[2] += a * a;
-            sums[3] += a * b;
-            sums[4] += b * b;
-            sums[5] += Math.Sign(b);
+            sums[SumA] += a;
+            sums[SumB] += b;
+            sums[SumAA] += a * a;
+            sums[SumAB] += a * b;
+            sums[SumBB] += b * b;
+            sums[PatientCount] += Math.Sign(b);
             a = b = 0;
         }
     }
@@ -54,15 +58,16 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
     public static RatioSums Read(SumVector vector, int ratio)
     {
         var sums = vector.Reals.AsSpan(ratio * Length, Length);
-        var value = sums[0] / sums[1];
-        var squares = sums[2] - 2 * value * sums[3] + value * value * sums[4];
-        return new RatioSums(value, Math.Sqrt(Math.Max(0, squares)) / sums[1], sums[1], sums[5]);
+        var value = sums[SumA] / sums[SumB];
+        var squares = sums[SumAA] - 2 * value * sums[SumAB] + value * value * sums[SumBB];
+        return new RatioSums(value, Math.Sqrt(Math.Max(0, squares)) / sums[SumB], sums[SumB], sums[PatientCount]);
     }
 
     /// <summary>The interval of a mean.</summary>
     public Interval BoundMean() => Interval.Around(Value, Error);
 
-    /// <summary>Wilson's interval, for as many independent cases as have the same variance.</summary>
+    /// <summary>The Wilson interval of a proportion, for the effective sample size that gives the same
+    /// variance.</summary>
     public Interval BoundShare() =>
         Interval.OfShare(Value, Error > 0 ? Value * (1 - Value) / (Error * Error) : Patients);
 }

@@ -1,4 +1,4 @@
-//  A test with differential privacy for classes
+//  Multi-class evaluation with differential privacy
 //      Counts patients by their class and by the most probable class. Chance is the accuracy of a model that names
 //      each class as often, but at random. Each class also has a histogram against the others, and the sum of its
 //      errors.
@@ -13,13 +13,14 @@ using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
 
-/// <summary>The table of true and predicted classes, then the errors, then the histogram of each class.</summary>
+/// <summary>Evaluates a multi-class model. The summed vector holds the confusion matrix, the summed residual of each
+/// class, and a risk histogram for each class.</summary>
 internal sealed class NoisyClassEvaluation : NoisyEvaluation
 {
     // The squares of a row's weights add up to at most 1. Its errors have a length of at most the root of 2.
     private const double TableWeight = 0.41;
     private const double ErrorWeight = 0.2;
-    private const double OwnWeight = 0.67;
+    private const double TrueClassWeight = 0.67;
     private const double SquaresOfOthers = 0.3;
 
     private readonly ImmutableArray<string> _names;
@@ -33,7 +34,8 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         _names = names;
         Patients = outcome.Patients.Sum();
         var histograms = outcome.Patients.Select(
-            own => new NoisyRiskHistogram(Patients - own, own, threshold: null, outcome.Noise / OwnWeight));
+            classPatients => new NoisyRiskHistogram(
+                Patients - classPatients, classPatients, threshold: null, outcome.Noise / TrueClassWeight));
         _histograms = [.. histograms];
         _starts = [ErrorsAt + Classes];
         foreach (var histogram in _histograms)
@@ -59,16 +61,16 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         for (var k = 0; k < Classes; k++)
         {
             var risk = prediction[k];
-            vector[ErrorsAt + k] += weight * ErrorWeight * (risk - CountHit(truth, k));
+            vector[ErrorsAt + k] += weight * ErrorWeight * (risk - Indicator(truth, k));
             var cell = _starts[k] + _histograms[k].FindCell(risk, isPositive: k == truth);
-            vector[cell] += weight * (k == truth ? OwnWeight : OthersWeight);
+            vector[cell] += weight * (k == truth ? TrueClassWeight : OthersWeight);
         }
     }
 
     public override JobResult Publish(double[] totals, double noise, JobResult result)
     {
         var table = ReadTable(totals, noise);
-        var macro = NoisyAuroc.Average([.. _names.Select((_, k) => MeasureAuroc(totals, noise, k))]);
+        var macro = NoisyAuroc.Average([.. _names.Select((_, k) => EstimateAuroc(totals, noise, k))]);
         var metrics = new EvaluatedMetrics
         {
             N = (long)Math.Round(table.Patients),
@@ -84,13 +86,14 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         if (!macro.IsClear)
             result = result.Explain("There is no macro AUROC, because a class has too few patients for the noise.");
 
-        var probability = table.Observed.Zip(table.Predicted, (one, other) => one * other).Sum();
-        var errorOfGain = table.MeasureError((truth, answer) =>
-            CountHit(truth, answer) - table.Predicted[truth] - table.Observed[answer] - table.Accuracy
-                + 2 * probability);
+        var chanceAccuracy = table.Observed.Zip(table.Predicted, (one, other) => one * other).Sum();
+        var gainStandardError = table.MeasureError((truth, predictedClass) =>
+            Indicator(truth, predictedClass) - table.Predicted[truth] - table.Observed[predictedClass] - table.Accuracy
+                + 2 * chanceAccuracy);
         var ranksWell = macro is { IsClear: true, Interval.Low: > 0.5 };
-        if (!ranksWell && !(Interval.Around(table.Accuracy - probability, errorOfGain).Low > 0))
-            result = WarnOfChance(result, $"its accuracy is {metrics.Accuracy:P0}, and guessing has {probability:P0}");
+        if (!ranksWell && !(Interval.Around(table.Accuracy - chanceAccuracy, gainStandardError).Low > 0))
+            result =
+                WarnOfChance(result, $"its accuracy is {metrics.Accuracy:P0}, and guessing has {chanceAccuracy:P0}");
         result = WarnOfOneClass(
             result, (1 - table.Predicted.Max()) * table.Patients, table.Noise * Math.Sqrt(ErrorsAt - Classes));
         return WarnOfBias(result, totals, noise, table);
@@ -101,8 +104,8 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         var table = ReadTable(totals, noise);
         if (!IsClear(table.Patients, table.Noise * Classes))
             return _names.Select(name => group with { Class = name }).Prepend(group);
-        NoisyAuroc[] aurocs = [.. _names.Select((_, k) => MeasureAuroc(totals, noise, k))];
-        var whole = group with
+        NoisyAuroc[] aurocs = [.. _names.Select((_, k) => EstimateAuroc(totals, noise, k))];
+        var summaryRow = group with
         {
             Patients = PublishedCount.Unrounded(Math.Round(table.Patients)),
             Accuracy = ToShare(table.Accuracy),
@@ -110,7 +113,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
             AccuracyHigh = table.Interval.High,
         };
         double[] counts = [.. _names.Select((_, k) => ReadCells(totals, k)[_histograms[k].Bins..].Sum())];
-        return _names.Select(SummariseClass).Prepend(AddAuroc(whole, NoisyAuroc.Average(aurocs)));
+        return _names.Select(SummariseClass).Prepend(AddAuroc(summaryRow, NoisyAuroc.Average(aurocs)));
 
         PerformanceRow SummariseClass(string name, int k)
         {
@@ -128,7 +131,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         }
     }
 
-    private static double CountHit(int truth, int answer) => truth == answer ? 1 : 0;
+    private static double Indicator(int truth, int predictedClass) => truth == predictedClass ? 1 : 0;
 
     private JobResult WarnOfBias(JobResult result, double[] totals, double noise, NoisyConfusion table)
     {
@@ -156,11 +159,11 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
     private double[] ReadCells(double[] totals, int k) =>
     [
         .. totals[_starts[k].._starts[k + 1]]
-            .Select((total, cell) => total / (cell < _histograms[k].Bins ? OthersWeight : OwnWeight)),
+            .Select((total, cell) => total / (cell < _histograms[k].Bins ? OthersWeight : TrueClassWeight)),
     ];
 
-    private NoisyAuroc MeasureAuroc(double[] totals, double noise, int k) =>
-        _histograms[k].Measure(ReadCells(totals, k), noise / OthersWeight, noise / OwnWeight);
+    private NoisyAuroc EstimateAuroc(double[] totals, double noise, int k) =>
+        _histograms[k].Measure(ReadCells(totals, k), noise / OthersWeight, noise / TrueClassWeight);
 
     /// <summary>The noisy counts of patients by true and by predicted class.</summary>
     private sealed class NoisyConfusion
@@ -176,10 +179,10 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
             Predicted = new double[classes];
             foreach (var (cell, count) in cells.Index())
             {
-                var (truth, answer) = Math.DivRem(cell, classes);
+                var (truth, predictedClass) = Math.DivRem(cell, classes);
                 Observed[truth] += count / Patients;
-                Predicted[answer] += count / Patients;
-                Accuracy += CountHit(truth, answer) * count / Patients;
+                Predicted[predictedClass] += count / Patients;
+                Accuracy += Indicator(truth, predictedClass) * count / Patients;
             }
         }
 
@@ -197,9 +200,11 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         public double Accuracy { get; }
 
         public Interval Interval => ToShares(
-            Interval.Around(ToShare(Accuracy), MeasureError((truth, answer) => CountHit(truth, answer) - Accuracy)));
+            Interval.Around(ToShare(Accuracy),
+                MeasureError((truth, predictedClass) => Indicator(truth, predictedClass) - Accuracy)));
 
-        /// <param name="influence">How much one more patient in a cell moves a figure, times the number of patients.
+        /// <param name="influence">How much one more patient in a cell changes the statistic, times the number of
+        /// patients.
         /// </param>
         public double MeasureError(Func<int, int, double> influence)
         {
