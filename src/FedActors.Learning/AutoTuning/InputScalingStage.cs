@@ -11,8 +11,8 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.AutoTuning;
 
-/// <summary>dp-auto's preparation of a table. Noisy sums centre and scale the inputs, and then a numeric target.
-/// </summary>
+/// <summary>dp-auto's preprocessing. Differentially private sums estimate the centre and scale of the inputs, and then
+/// of a numeric target.</summary>
 internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
 {
     private const double Reach = DataIndependentDefaults.Reach;
@@ -54,8 +54,8 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
 
     public Step? NextStep(AnalysisState state)
     {
-        var found = state.Find<InputLocationScales>()!;
-        if (found.Open is not { } location)
+        var scales = state.Find<InputLocationScales>()!;
+        if (scales.Open is not { } location)
             return null;
         var allocation = location.Stage switch
         {
@@ -63,34 +63,36 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
             LocationStage.Radius => Radius,
             _ => Spreads,
         };
-        var question = job.CreateQuestion(state, location.Length, () => new LocationQuery(location, found.HasInputs));
+        var question = job.CreateQuestion(state, location.Length, () => new LocationQuery(location, scales.HasInputs));
         return job.Ask(state, "prepare", allocation.ChooseParts(job, state, location.Length), question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var counts = state.Find<NoisyCounts>()!;
-        var found = state.Find<InputLocationScales>()!;
-        var next = found.Open!.Update(counts.Divide(sum), counts.Noise / counts.Patients);
-        if (!found.HasInputs)
-            return AddFeatures(state, next).With(found with { Inputs = next });
+        var scales = state.Find<InputLocationScales>()!;
+        var next = scales.Open!.Update(counts.Divide(sum), counts.Noise / counts.Patients);
+        if (!scales.HasInputs)
+            return WithEstimatedFeatures(state, next).With(scales with { Inputs = next });
         var scale = new TargetScale(next.Centre[0], next.Radius / next.Gains[0]);
-        return state.With(found with { Target = next }).With(scale);
+        return state.With(scales with { Target = next }).With(scale);
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    // A missing number moves with the centre. A network has no weights that could take up centres and scales, so its
-    // terms get them, once they are final.
-    private AnalysisState AddFeatures(AnalysisState state, LocationScale inputs)
+    // Updates each imputation value to the new centre. A network's weights cannot absorb centres and scales, so its
+    // features store them once they are final.
+    private AnalysisState WithEstimatedFeatures(AnalysisState state, LocationScale inputs)
     {
         var design = job.Model.Design;
-        var isScaled = job.Model.IsNetwork && inputs.Stage == LocationStage.Done;
-        var hasMoved = design.FillsMissing && inputs.Stage == LocationStage.Radius;
-        return isScaled || hasMoved ? state.With(new EstimatedFeatures([.. design.Features.Select(Describe)])) : state;
+        var appliesScaling = job.Model.IsNetwork && inputs.Stage == LocationStage.Done;
+        var hasNewCentre = design.FillsMissing && inputs.Stage == LocationStage.Radius;
+        return appliesScaling || hasNewCentre
+            ? state.With(new EstimatedFeatures([.. design.Features.Select(UpdateFeature)]))
+            : state;
 
         // Noise can move a mean out of the declared range.
-        Feature Describe(Feature feature, int k)
+        Feature UpdateFeature(Feature feature, int k)
         {
             var isIndicator = design.Matrix.Design.Columns[k].IsIndicator;
             var mean = isIndicator
@@ -98,7 +100,7 @@ internal sealed class InputScalingStage(TrainingJob job) : IAnalysis
                 : feature.Centre + feature.Scale * Math.Clamp(inputs.Centre[k], -Reach, Reach);
             if (design.FillsMissing)
                 feature = feature with { Fill = mean };
-            if (!isScaled || isIndicator)
+            if (!appliesScaling || isIndicator)
                 return feature;
             return feature with { Centre = mean, Scale = feature.Scale / inputs.FindLayerGain(k) };
         }

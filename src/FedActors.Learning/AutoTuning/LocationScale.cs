@@ -1,4 +1,4 @@
-//  Where the patients lie, from noisy sums
+//  Differentially private estimation of a centre and a scale
 //      A mean is only as precise as the bound on its rows. So each pass measures the mean within the last radius, and
 //      then the radius around the new mean. Loose ranges in a dictionary cost a pass, but no accuracy.
 //  Source:   Biswas, Dong, Kamath, Ullman, "CoinPress", NeurIPS 2020.
@@ -25,13 +25,13 @@ internal sealed record LocationScale(
     private const int MaxPasses = 3;
 
     // The centre is good enough if its error is below this share of the radius.
-    private const double GoodError = 0.25;
+    private const double MaxRelativeError = 0.25;
 
-    // A mean cuts rows at this many radii.
-    private const double Reach = 1.2;
+    // A mean clips rows at this many radii.
+    private const double ClipRadii = 1.2;
 
-    // A column is widened to this share of the widest one, by at most LargestGain. Smaller gains are not worth a pass.
-    private const double Evenness = 0.4;
+    // A column is widened to this share of the widest one, by at most MaxGain. Smaller gains are not worth a pass.
+    private const double MinRelativeSpread = 0.4;
     private const double MaxGain = 30;
     private const double MinGain = 1.5;
 
@@ -41,7 +41,7 @@ internal sealed record LocationScale(
     public LocationStage Stage { get; init; }
 
     /// <summary>The mean distance of the rows from the centre.</summary>
-    public double Radius { get; init; } = 1 / Reach;
+    public double Radius { get; init; } = 1 / ClipRadii;
 
     /// <summary>The expected distance of the centre from the true mean.</summary>
     public double Error { get; init; } = 1;
@@ -54,9 +54,9 @@ internal sealed record LocationScale(
     /// <summary>The numbers in the next sum.</summary>
     public int Length => Stage == LocationStage.Radius ? 1 : Centre.Length;
 
-    // The distance that has the length 1 in the next sum. Few rows lie further than Reach from any centre.
+    // The distance that has the length 1 in the next sum. Few rows lie further than ClipRadii from any centre.
     private double Bound =>
-        Stage == LocationStage.Radius ? Math.Min(2 * Radius, Math.Max(Reach, Radius)) : Reach * Radius;
+        Stage == LocationStage.Radius ? Math.Min(2 * Radius, Math.Max(ClipRadii, Radius)) : ClipRadii * Radius;
 
     /// <summary>Nothing is known but the longest length of a row.</summary>
     public static LocationScale Begin(double longestRow, ImmutableArray<bool> mayWiden) =>
@@ -89,7 +89,7 @@ internal sealed record LocationScale(
     public LocationScale Update(NoisyMeans means, double countError) => Stage switch
     {
         LocationStage.Mean => MoveCentre(means, countError),
-        LocationStage.Radius => Resize(means),
+        LocationStage.Radius => UpdateRadius(means),
         _ => Widen(means),
     };
 
@@ -100,20 +100,20 @@ internal sealed record LocationScale(
         var variance = Centre.Length * noise * noise;
         var weight = Error * Error / (Error * Error + variance);
         double[] shift = [.. means.Values.Zip(Known, (mean, known) => weight * Bound * mean / known)];
-        var ofCount = DeterministicSum.Dot(shift, shift) * countError * countError;
+        var countVariance = DeterministicSum.Dot(shift, shift) * countError * countError;
         return this with
         {
             Centre = [.. Centre.Select((centre, column) => centre + shift[column] / Gains[column])],
-            Error = Math.Sqrt(weight * variance + ofCount),
+            Error = Math.Sqrt(weight * variance + countVariance),
             Passes = Passes + 1,
             Stage = LocationStage.Radius,
         };
     }
 
-    private LocationScale Resize(NoisyMeans means)
+    private LocationScale UpdateRadius(NoisyMeans means)
     {
         var resized = this with { Radius = Math.Max(MinRadius, Bound * means.ReadShare(0)) };
-        var next = resized.ChooseAfterPass();
+        var next = resized.ChooseNextStage();
         var isLastChance = next == LocationStage.Done || Passes == MaxPasses - 1;
         return resized with { Stage = isLastChance && MayWiden.Contains(true) ? LocationStage.Spreads : next };
     }
@@ -122,15 +122,16 @@ internal sealed record LocationScale(
     private LocationScale Widen(NoisyMeans means)
     {
         var spreads = Array.ConvertAll(means.Values, mean => Math.Max(0, mean) + 2 * means.Noise);
-        var wanted = Evenness * spreads.Max();
+        var targetSpread = MinRelativeSpread * spreads.Max();
         double[] factors =
-            [.. spreads.Select((spread, column) => MayWiden[column] ? Math.Clamp(wanted / spread, 1, MaxGain) : 1)];
-        var settled = this with { MayWiden = [.. new bool[Centre.Length]] };
+            [.. spreads.Select(
+                (spread, column) => MayWiden[column] ? Math.Clamp(targetSpread / spread, 1, MaxGain) : 1)];
+        var withoutWidening = this with { MayWiden = [.. new bool[Centre.Length]] };
         if (factors.Max() < MinGain)
-            return settled with { Stage = ChooseAfterPass() };
+            return withoutWidening with { Stage = ChooseNextStage() };
 
         double[] widened = [.. spreads.Zip(factors, (spread, factor) => spread * factor)];
-        return settled with
+        return withoutWidening with
         {
             Gains = [.. Gains.Zip(factors, (gain, factor) => gain * factor)],
             Radius =
@@ -140,6 +141,6 @@ internal sealed record LocationScale(
         };
     }
 
-    private LocationStage ChooseAfterPass() =>
-        Error < GoodError * Radius || Passes == MaxPasses ? LocationStage.Done : LocationStage.Mean;
+    private LocationStage ChooseNextStage() =>
+        Error < MaxRelativeError * Radius || Passes == MaxPasses ? LocationStage.Done : LocationStage.Mean;
 }

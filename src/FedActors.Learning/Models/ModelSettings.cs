@@ -80,7 +80,7 @@ public sealed record ModelSettings : IStartSection
     {
         if (Kind != ModelKind.Mlp && Hidden is not null)
             throw SettingFault.Forbid("model.hidden", "only an mlp has hidden layers");
-        if (Kind != ModelKind.Script && FindKeyOfScript() is { } key)
+        if (Kind != ModelKind.Script && FindScriptOnlyKey() is { } key)
             throw SettingFault.Forbid($"model.{key}", "the model is no script");
         if (Kind != ModelKind.Torch && Network is not null)
             throw SettingFault.Forbid("model.file", "the model is no PyTorch network");
@@ -115,7 +115,7 @@ public sealed record ModelSettings : IStartSection
             "Name the file that the Python package has written. See docs/networks.md.");
     }
 
-    private string? FindKeyOfScript() => this switch
+    private string? FindScriptOnlyKey() => this switch
     {
         { Run.Length: > 0 } => "run",
         { Environment: not null, Network: null } => "environment",

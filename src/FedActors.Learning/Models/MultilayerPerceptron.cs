@@ -1,7 +1,7 @@
 //  Multilayer perceptron
-//      Layers z = W^T a + b with an activation between them; the last is a log-odds (binary), one score a class
+//      Layers z = W^T a + b with an activation between them; the last is a log-odds (binary), one logit per class
 //      (softmax), or a number. Parameters: layer by layer, weights [inputs, outputs] row-major, then biases.
-//  Starts:   weights normal with variance 1 / inputs, drawn layer by layer in the order of the parameters from
+//  Starts:   weights uniform with variance 1 / inputs, drawn layer by layer in the order of the parameters from
 //            SplitMix64 seeded with the job's seed; biases 0.
 //  Repeats:  the last bits depend on the processor. Only a hospital's own rows pass through this code.
 
@@ -16,11 +16,11 @@ namespace FedActors.Learning.Models;
 /// <summary>A network of dense layers.</summary>
 internal sealed class MultilayerPerceptron : ModelBase
 {
-    // Beyond this score, tanh rounds to 1.
+    // Beyond this input, tanh rounds to 1.
     private const double Saturation = 20;
     private const double Shift = 2 * Saturation + 1;
 
-    private static readonly double PowerOfShift = Math.Exp(Shift);
+    private static readonly double ExpShift = Math.Exp(Shift);
 
     private readonly ImmutableArray<Layer> _layers;
     private readonly Activation _activation;
@@ -105,41 +105,42 @@ internal sealed class MultilayerPerceptron : ModelBase
         {
             var layer = _layers[l];
             var hidden = l > 0 ? scratch[_layers[l - 1].Neurons] : [];
-            var before = l > 0 ? hidden : inputs;
+            var layerInputs = l > 0 ? hidden : inputs;
             var deltas = scratch[layer.Neurons];
             TensorPrimitives.Add(gradient[layer.Biases], deltas, gradient[layer.Biases]);
             for (var i = 0; i < layer.In; i++)
             {
                 var weights = layer.LocateWeights(i);
-                TensorPrimitives.MultiplyAdd(deltas, before[i], gradient[weights], gradient[weights]);
+                TensorPrimitives.MultiplyAdd(deltas, layerInputs[i], gradient[weights], gradient[weights]);
                 if (l > 0)
-                    hidden[i] = ComputeSlope(hidden[i]) * DeterministicSum.Dot(parameters[weights], deltas);
+                    hidden[i] =
+                        ComputeActivationDerivative(hidden[i]) * DeterministicSum.Dot(parameters[weights], deltas);
             }
             Subnormals.Flush(hidden);
         }
     }
 
-    private void Activate(Span<double> scores)
+    private void Activate(Span<double> preActivations)
     {
         if (_activation == Activation.Relu)
         {
-            TensorPrimitives.Max(scores, 0, scores);
+            TensorPrimitives.Max(preActivations, 0, preActivations);
             return;
         }
-        foreach (ref var score in scores)
-            score = Tanh(score);
+        foreach (ref var preActivation in preActivations)
+            preActivation = Tanh(preActivation);
     }
 
-    // Math.Tanh is six times as fast near 0, which would tell a stand-in row from a selected one. The shift keeps
-    // Math.Exp away from its own shortcuts. The absolute error is below 1e-14.
-    private static double Tanh(double score)
+    // A tanh whose running time does not depend on its input. Math.Tanh is six times as fast near 0, so timing would
+    // reveal which rows are dummy rows. The shift avoids the fast paths of Math.Exp. The absolute error is below 1e-14.
+    private static double Tanh(double preActivation)
     {
-        var power = Math.Exp(2 * Math.Min(Saturation, Math.Max(-Saturation, score)) + Shift);
-        return (power - PowerOfShift) / (power + PowerOfShift);
+        var power = Math.Exp(2 * Math.Min(Saturation, Math.Max(-Saturation, preActivation)) + Shift);
+        return (power - ExpShift) / (power + ExpShift);
     }
 
     // The derivative of the activation, from its output.
-    private double ComputeSlope(double output)
+    private double ComputeActivationDerivative(double output)
     {
         if (_activation == Activation.Tanh)
             return 1 - output * output;

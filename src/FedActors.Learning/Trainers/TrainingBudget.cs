@@ -5,8 +5,8 @@ using FedActors.Learning.Algorithms;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>Divides the privacy budget of a training among its sums. The held-out patients have the same budget for
-/// their test, because no sum of the training reads them.</summary>
+/// <summary>Divides a training's privacy budget into equal parts, and allocates them to its secure sums. The held-out
+/// patients have the same budget again for the evaluation, because no training sum reads them.</summary>
 public sealed class TrainingBudget
 {
     /// <summary>No sum of dp-auto's preparation takes more of the training's parts. So the usual reserve can repeat
@@ -31,36 +31,36 @@ public sealed class TrainingBudget
         _job = job.Job;
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
-        var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
+        var evaluationShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
         var canCorrect = job.Model.FindIntercepts() is not null && job.Model.Classes.Length <= MaxCorrectedClasses;
-        // Two kinds of job release exactly their steps: one that names its noise multiplier, and one that lets the
-        // hospitals apply no model at all.
-        var mayApply = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
-        var paysForMore = mayApply && privacy.Epsilon is not null;
-        var correctsRisks = canCorrect && (job.IsDpAuto || paysForMore);
-        var needsCount = job.IsDpAuto || job.Model.IsNetwork || testShare > 0 || correctsRisks;
+        // Two kinds of job release only their training steps: jobs that set the noise multiplier, and jobs that allow
+        // no evaluation at the hospitals.
+        var allowsEvaluation = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
+        var allowsExtraSums = allowsEvaluation && privacy.Epsilon is not null;
+        var correctsRisks = canCorrect && (job.IsDpAuto || allowsExtraSums);
+        var needsCount = job.IsDpAuto || job.Model.IsNetwork || evaluationShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (MinParts + rounds - 1) / rounds : 1;
         if (job.IsDpAuto)
             PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
         TrainingParts = rounds * PartsPerRound;
         CountParts = needsCount ? ToParts(ShareOfCount) : 0;
-        HeldOutCountParts = testShare > 0 ? CountParts : 0;
+        HeldOutCountParts = evaluationShare > 0 ? CountParts : 0;
         MeanRiskParts = correctsRisks ? Array.ConvertAll(SharesOfMeanRisk, ToParts) : [];
 
-        // The test is many equal sums. So the reserve must pay for only one of them.
-        var ofEvaluation = testShare > 0 ? ToParts(testShare) : 0;
-        PartsPerEvaluation = Math.Min(ofEvaluation, (int)Math.Ceiling(MaxShare * TrainingParts));
-        EvaluationSums = ofEvaluation / Math.Max(1, PartsPerEvaluation);
+        // The evaluation is split into equal sums, so that the reserve for a repeated sum need cover only one.
+        var evaluationParts = evaluationShare > 0 ? ToParts(evaluationShare) : 0;
+        PartsPerEvaluation = Math.Min(evaluationParts, (int)Math.Ceiling(MaxShare * TrainingParts));
+        EvaluationSums = evaluationParts / Math.Max(1, PartsPerEvaluation);
 
         // If patients stay held out, dp-auto gives the parts of their count to its steps.
         if (job.IsDpAuto)
             PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / job.MinRounds);
-        var ofPreparation = job.IsDpAuto ? ToParts(MaxShare) : CountParts;
+        var preparationParts = job.IsDpAuto ? ToParts(MaxShare) : CountParts;
         Whole = new NoiseBudget(privacy)
         {
             Parts = HeldOutCountParts + CountParts + TrainingParts + MeanRiskParts.Sum(),
-            MostCostlySum = MeanRiskParts.Concat([PartsPerRound, ofPreparation, PartsPerEvaluation]).Max(),
+            MostCostlySum = MeanRiskParts.Concat([PartsPerRound, preparationParts, PartsPerEvaluation]).Max(),
             SumsPerPart = (job.Training as LocalSgd)?.LocalSteps ?? 1,
         };
     }
@@ -76,14 +76,14 @@ public sealed class TrainingBudget
     /// <summary>The parts of the count of training patients; 0 if nothing needs one.</summary>
     public int CountParts { get; }
 
-    /// <summary>The parts of the count of held-out patients; 0 if the job has no test. If these patients then train,
-    /// they have paid for both counts.</summary>
+    /// <summary>The parts of the count of held-out patients; 0 if the job has no evaluation. If these patients then
+    /// train, they have paid for both counts.</summary>
     public int HeldOutCountParts { get; }
 
     /// <summary>The parts of each sum that corrects the mean risk; empty if the job has none.</summary>
     public int[] MeanRiskParts { get; }
 
-    /// <summary>The final test asks its question so many times; 0 if the job has no test.</summary>
+    /// <summary>The number of equal sums in the final evaluation; 0 if the job has none.</summary>
     public int EvaluationSums { get; }
 
     /// <summary>The parts of each of the <see cref="EvaluationSums"/>.</summary>
@@ -97,7 +97,7 @@ public sealed class TrainingBudget
         StepNoise.ForSum(_job, Whole, length, parts, rounds);
 
     /// <summary>What officers must know of some sums. A job has none of them if they get no parts.</summary>
-    /// <param name="parts">Of the dearest one.</param>
+    /// <param name="parts">The parts of the most expensive sum.</param>
     public AnalysisLimits Disclose(string sum, int rounds, int parts) => parts == 0
         ? new AnalysisLimits(MaxRounds: 0)
         : new AnalysisLimits(rounds) { Sums = [sum], Noise = [PlanNoise(parts)] };

@@ -62,31 +62,33 @@ public sealed class BaselineJob
         return AnalysisRun.Open(_compiled, _ => TrainingRounds.Alone(_job with { Patients = rows }));
     }
 
-    /// <summary>FedActors' own trainer of these patients. It tests on all test patients of the simulation.</summary>
+    /// <summary>Creates the built-in trainer for these patients. It evaluates on all test patients of the
+    /// simulation.</summary>
     /// <param name="sample">The rows of all who train together.</param>
-    public ITrainer CreateTrainer(HospitalData own, FederatedData all, PatientTable sample)
+    public ITrainer CreateTrainer(HospitalData hospital, FederatedData federation, PatientTable sample)
     {
         if (_job is { IsExactFit: false, Evaluation.Selects: true })
             return new TabularTrainer(
-                new HospitalRecords(own.Hospital, own.TrainRecords!, PatientRecords.All(all.TestRecords))
+                new HospitalRecords(
+                    hospital.Hospital, hospital.TrainRecords!, PatientRecords.All(federation.TestRecords))
             {
-                Validation = own.ValidationRecords!,
+                Validation = hospital.ValidationRecords!,
             });
         if (!HasOwnScales)
-            return new TabularTrainer(own.Train, all.Test);
-        var (centres, scales) = MeasureColumns(sample);
-        return new TabularTrainer(Standardise(own.Train), Standardise(all.Test));
+            return new TabularTrainer(hospital.Train, federation.Test);
+        var (centres, scales) = ComputeColumnScales(sample);
+        return new TabularTrainer(Standardise(hospital.Train), Standardise(federation.Test));
 
         PatientTable Standardise(PatientTable rows) =>
-            ScaleTarget(rows.Rescale(centres, scales, weights: null, offsets: null), all);
+            ScaleTarget(rows.Rescale(centres, scales, weights: null, offsets: null), federation);
     }
 
     // Gradient steps need a number of about the size 1. All models get the same scale, so that they can be averaged.
-    private PatientTable ScaleTarget(PatientTable rows, FederatedData all)
+    private PatientTable ScaleTarget(PatientTable rows, FederatedData federation)
     {
         if (_job.IsExactFit || _job.Model.Outcome != OutcomeKind.Real)
             return rows;
-        double[] labels = [.. all.Hospitals.SelectMany(one => one.Train.Labels.ToArray())];
+        double[] labels = [.. federation.Hospitals.SelectMany(one => one.Train.Labels.ToArray())];
         var centre = labels.Average();
         var scale = labels.Min() == labels.Max() ? 1 : TensorPrimitives.StdDev<double>(labels);
         var scaled = Array.ConvertAll(rows.Labels.ToArray(), label => (label - centre) / scale);
@@ -102,7 +104,8 @@ public sealed class BaselineJob
         if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
             return federated.IsDpAuto ? new FedAvg().Suit(federated.Model) : federated.Training;
 
-        // dp-auto has no penalty to share. This one is a prior that gives a score the deviation 2.
+        // dp-auto has no penalty to share. This one is a prior that gives the linear predictor a standard deviation of
+        // 2.
         var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;
         return new Newton { L2 = penalty, Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * Newton.DefaultRounds };
     }
@@ -112,16 +115,16 @@ public sealed class BaselineJob
         federated.IsDpAuto && federated.Model.Layout.Length > Derivatives.MaxForHessian;
 
     // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.
-    private static ColumnScales MeasureColumns(PatientTable rows)
+    private static ColumnScales ComputeColumnScales(PatientTable rows)
     {
-        var found = ColumnScales.Keep(rows.Features);
+        var columnScales = ColumnScales.Keep(rows.Features);
         foreach (var column in Enumerable.Range(0, rows.Features))
         {
             double[] values = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Row(row)[column])];
             var isConstant = values.Min() == values.Max();
-            found.Centres[column] = isConstant ? values[0] : values.Average();
-            found.Scales[column] = isConstant ? 1 : TensorPrimitives.StdDev<double>(values);
+            columnScales.Centres[column] = isConstant ? values[0] : values.Average();
+            columnScales.Scales[column] = isConstant ? 1 : TensorPrimitives.StdDev<double>(values);
         }
-        return found;
+        return columnScales;
     }
 }

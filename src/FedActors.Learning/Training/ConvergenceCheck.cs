@@ -127,8 +127,8 @@ internal static class ConvergenceCheck
             return null;
         var orCap = countedWeight >= job.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
         return new Fault(AnalysisFaults.RowsLeftOut,
-            $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / job.Patients):0} % of the rows, because "
-            + $"their loss or gradient was not finite{orCap}.", "job.model",
+            $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / job.Patients):0} % of the rows, "
+            + $"because their loss or gradient was not finite{orCap}.", "job.model",
             "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
     }
 

@@ -31,8 +31,10 @@ internal sealed record ScriptRounds(int FirstRestart, int[] Unchanged)
                 + $"with {TrainingFaults.ScriptRemembers.Code()} if its update differs.");
         if (Unchanged.Length > 0)
             result = result.Warn(TrainingFaults.NoWeightChanged,
-                $"These rounds changed no weight: {TruncatedList.Of(Unchanged.Select(round => $"{round}"))}. Check that "
+                $"These rounds changed no weight: {TruncatedList.Of(Unchanged.Select(FormatRound))}. Check that "
                 + "the script takes steps with a learning rate above 0, and sends the trained weights.");
         return result;
+
+        static string FormatRound(int round) => $"{round}";
     }
 }

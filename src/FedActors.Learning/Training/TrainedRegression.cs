@@ -248,7 +248,8 @@ internal sealed class TrainedRegression : IAnalysis
     {
         var minimiser = formula.Method.Objective.IsWide ? "L-BFGS" : "Newton's method";
         if (IsExact)
-            yield return $"The model was fitted by {minimiser} with step halving, from {minimiserState.Sums} exact sums over "
+            yield return $"The model was fitted by {minimiser} with step halving, "
+                + $"from {minimiserState.Sums} exact sums over "
                 + "all hospitals. Every row has the same weight.";
         else
             yield return $"The model was trained with {_job.Training.Name}.";

@@ -25,7 +25,7 @@ internal sealed class CalibrationStage
     private readonly CohortCountStage _cohort;
     private readonly Likelihood _likelihood;
     private readonly TargetPlan _target;
-    private readonly Func<AnalysisState, EvaluatedModel> _modelIn;
+    private readonly Func<AnalysisState, EvaluatedModel> _getModel;
     private readonly ModelFitStage _intercept;
     private readonly ModelFitStage _slope;
 
@@ -33,7 +33,7 @@ internal sealed class CalibrationStage
     /// <param name="target">Turns a model's numbers back into the units of the column.</param>
     public CalibrationStage(
         JobContext job, CohortCountStage cohort, OutcomeKind outcome, TargetPlan target,
-        Func<AnalysisState, EvaluatedModel> modelIn)
+        Func<AnalysisState, EvaluatedModel> getModel)
     {
         _cohort = cohort;
         IsBinary = outcome == OutcomeKind.Binary;
@@ -44,7 +44,7 @@ internal sealed class CalibrationStage
             _ => new LeastSquares(Columns: 1, InterceptKind.FirstColumn),
         };
         _target = target;
-        _modelIn = modelIn;
+        _getModel = getModel;
         var maxSums = new FitMethod(_likelihood).MaxSums;
         _intercept =
             new ModelFitStage(job, "calibration intercept", maxSums, state => CreateInput(state, hasSlope: false));
@@ -69,7 +69,7 @@ internal sealed class CalibrationStage
         {
             Errors = counts.HasSeveralRows ? StandardErrors.Cluster : StandardErrors.Model,
         };
-        var predict = _modelIn(state).Predict;
+        var predict = _getModel(state).Predict;
         return new FitInput(method, async (patients, cancellationToken) =>
             Tabulate((await predict(patients, cancellationToken))!, hasSlope));
     }
@@ -82,15 +82,17 @@ internal sealed class CalibrationStage
             var truth = rows.Truth.Rows > 0 ? rows.Truth : Outcomes.Survival([], []);
             return new PatientTable(["slope"], rows.Answers.ToArray(), truth, patients);
         }
-        var scores = Array.ConvertAll(rows.Answers.ToArray(), answer => IsBinary
-            ? new BinomialDistribution().Link(Math.Clamp(answer, MinRisk, 1 - MinRisk))
-            : Unscale(answer));
+        var linearPredictors = Array.ConvertAll(rows.Answers.ToArray(), prediction => IsBinary
+            ? new BinomialDistribution().Link(Math.Clamp(prediction, MinRisk, 1 - MinRisk))
+            : Unscale(prediction));
         var outcomes = Outcomes.Real(
             Array.ConvertAll(rows.Truth.Labels.ToArray(), label => IsBinary ? label : Unscale(label)));
         if (hasSlope)
             return new PatientTable(
-                ["intercept", "slope"], [.. scores.SelectMany(score => (double[])[1, score])], outcomes, patients);
-        return new PatientTable(["intercept"], [.. scores.Select(_ => 1.0)], outcomes, patients) { Offsets = scores };
+                ["intercept", "slope"], [.. linearPredictors.SelectMany(
+                    linearPredictor => (double[])[1, linearPredictor])], outcomes, patients);
+        return new PatientTable(
+            ["intercept"], [.. linearPredictors.Select(_ => 1.0)], outcomes, patients) { Offsets = linearPredictors };
     }
 
     private double Unscale(double value) => (_target.Centre ?? 0) + (_target.Scale ?? 1) * value;

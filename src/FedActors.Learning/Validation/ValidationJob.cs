@@ -18,18 +18,18 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Validation;
 
-/// <summary>The analysis <c>validate</c>: tests a score or a finished model on all selected patients. See
+/// <summary>The analysis <c>validate</c>: evaluates a score or a finished model on all selected patients. See
 /// Validation.md.</summary>
 internal sealed class ValidationJob
 {
-    private const int MaxDecisions = 100;
+    private const int MaxThresholds = 100;
 
     private readonly JobContext _job;
     private readonly ValidateSettings _settings;
-    private readonly ValidationGoal _test;
-    private readonly IValidationSubject _validated;
+    private readonly ValidationGoal _evaluation;
+    private readonly IValidationSubject _subject;
     private readonly Selection _selection = new();
-    private readonly double[] _decisions;
+    private readonly double[] _decisionThresholds;
 
     /// <exception cref="FaultException">The job's settings have a fault.</exception>
     public ValidationJob(ValidateSettings settings, JobContext job)
@@ -40,97 +40,97 @@ internal sealed class ValidationJob
 
         _job = job;
         _settings = settings;
-        _test = settings.Evaluation;
-        _validated = settings.Model.Description is null
+        _evaluation = settings.Evaluation;
+        _subject = settings.Model.Description is null
             ? new ValidatedScore(settings, job)
             : new ValidatedModel(settings, job);
-        _validated.AddTo(_selection);
-        if (settings.Thresholds is not null && _validated.Outcome != OutcomeKind.Binary)
+        _subject.AddTo(_selection);
+        if (settings.Thresholds is not null && _subject.Outcome != OutcomeKind.Binary)
             throw SettingFault.Forbid("thresholds", "the target is not yes or no");
-        _decisions = ReadDecisions(settings.Thresholds);
+        _decisionThresholds = ReadDecisionThresholds(settings.Thresholds);
     }
 
     public AnalysisSequence ComposeWithNoise() =>
-        new(new NoisyValidation(_settings, _job, _validated, _selection).ListParts().Append(DeclareSubgroups()));
+        new(new NoisyValidation(_settings, _job, _subject, _selection).ListParts().Append(DeclareSubgroups()));
 
     public AnalysisSequence Compose()
     {
         var cohort =
-            new CohortCountStage(_job, _selection, _validated.Finished is null ? null : _validated.Limits.Columns);
+            new CohortCountStage(_job, _selection, _subject.Finished is null ? null : _subject.Limits.Columns);
         return new AnalysisSequence(ListExactParts(cohort).Prepend(cohort));
     }
 
     private IEnumerable<IAnalysis> ListExactParts(CohortCountStage cohort)
     {
         yield return new DataCheckStage(_job, cohort);
-        yield return _validated;
+        yield return _subject;
         yield return DeclareSubgroups();
-        if (_validated.Outcome != OutcomeKind.Nothing)
+        if (_subject.Outcome != OutcomeKind.Nothing)
         {
-            yield return new OutcomeRangeStage(_job, state => _validated.CreatePredictor(state, _selection));
+            yield return new OutcomeRangeStage(_job, state => _subject.CreatePredictor(state, _selection));
             yield return new PredictionEvaluationStage(_job, CreateModel, FindObstacle)
             {
-                MaxVectorLengths = EvaluationQuestion.MeasureMaxLengths(_validated.Goal.Target, [.. _decisions]),
+                MaxVectorLengths = EvaluationQuestion.MeasureMaxLengths(_subject.Goal.Target, [.. _decisionThresholds]),
             };
         }
 
-        if (_validated.Finished is { Model.IsBuiltIn: false })
+        if (_subject.Finished is { Model.IsBuiltIn: false })
             yield return new PublicationStage(new AnalysisLimits(MaxRounds: 0),
                 (state, result) => FinalPredictions.WarnOfUntested(result, state, cohort.Read(state).Used));
-        if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
+        if (_subject.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
             yield return new AnalysisSequence(
-                new CalibrationStage(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel)
+                new CalibrationStage(_job, cohort, _subject.Outcome, _subject.Goal.Target, CreateModel)
                     .ListParts());
-        if (_validated.Finished is { Evaluation.Metrics.IsEmpty: false } finished)
+        if (_subject.Finished is { Evaluation.Metrics.IsEmpty: false } finished)
             yield return new CustomMetricsStage(finished, _ => finished);
-        yield return new SubgroupEvaluationStage(_job, _validated.Subgroups, _validated.Goal.Target, CreateModel)
+        yield return new SubgroupEvaluationStage(_job, _subject.Subgroups, _subject.Goal.Target, CreateModel)
         {
-            OwnMetrics = _validated.Finished?.OwnMetrics ?? _test.Metrics,
-            OwnSumsIn = state => _validated.Finished is { } model ? CustomMetricsStage.Read(model, state) : [],
+            OwnMetrics = _subject.Finished?.OwnMetrics ?? _evaluation.Metrics,
+            OwnSumsIn = state => _subject.Finished is { } model ? CustomMetricsStage.Read(model, state) : [],
         };
     }
 
     private PublicationStage DeclareSubgroups() =>
-        new(_validated.Subgroups.Limits, (_, result) => _validated.Subgroups.AddLabels(result));
+        new(_subject.Subgroups.Limits, (_, result) => _subject.Subgroups.AddLabels(result));
 
     private static string? FindObstacle(AnalysisState state, EvaluationSums? sums) =>
         PredictionEvaluationStage.DescribeFailures(sums?.Failures, "Its predictions are not finite.");
 
     private EvaluatedModel CreateModel(AnalysisState state)
     {
-        var predict = _validated.CreatePredictor(state, _selection);
-        // A script without a target has only its own metrics.
+        var predict = _subject.CreatePredictor(state, _selection);
+        // A script without a target has only custom metrics.
         if (state.Find<OutcomeRanges>() is not { } ranges)
-            return new EvaluatedModel(predict, _validated.Goal);
-        var goal = _validated.Goal with
+            return new EvaluatedModel(predict, _subject.Goal);
+        var goal = _subject.Goal with
         {
-            Threshold = _test.Threshold ?? Metric.ChooseThreshold(ranges.Outcome.Mean),
-            Specificity = _test.Specificity,
-            Decisions = [.. _decisions],
+            Threshold = _evaluation.Threshold ?? Metric.ChooseThreshold(ranges.Outcome.Mean),
+            Specificity = _evaluation.Specificity,
+            Decisions = [.. _decisionThresholds],
             Outcome = ranges.Outcome,
             Logits = ranges.Logits,
         };
         return new EvaluatedModel(predict, goal);
     }
 
-    private static double[] ReadDecisions(ImmutableArray<double>? thresholds)
+    private static double[] ReadDecisionThresholds(ImmutableArray<double>? thresholds)
     {
-        if (thresholds is not { } given)
+        if (thresholds is not { } configured)
             return [.. ValidateSettings.DefaultThresholds];
 
-        double[] risks = [.. given.Distinct().Order()];
+        double[] risks = [.. configured.Distinct().Order()];
         // A finer threshold could aim at one patient's risk.
         var areRoundRisks = Array.TrueForAll(risks, risk => risk is > 0 and < 1 && Math.Round(risk, 3) == risk);
-        if (risks.Length > MaxDecisions || !areRoundRisks)
+        if (risks.Length > MaxThresholds || !areRoundRisks)
             throw SettingFault.Refuse(
                 InputFaults.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
-                $"List up to {MaxDecisions} numbers between 0 and 1, with up to three decimals.");
+                $"List up to {MaxThresholds} numbers between 0 and 1, with up to three decimals.");
         return risks;
     }
 }
 
-/// <summary>What a validation tests. As a part of the job it asks nothing, and says in the result what was tested.
-/// </summary>
+/// <summary>The model or score that a validation evaluates. As a stage, it requests no sums, and only describes itself
+/// in the result.</summary>
 internal interface IValidationSubject : IAnalysis
 {
     OutcomeKind Outcome { get; }
@@ -147,10 +147,10 @@ internal interface IValidationSubject : IAnalysis
 
     Predictor CreatePredictor(AnalysisState state, Selection selection);
 
-    /// <summary>For a job with differential privacy: what its test reads.</summary>
+    /// <summary>For a job with differential privacy: what its evaluation reads.</summary>
     QueryColumns DeclareColumns();
 
-    /// <summary>For a job with differential privacy: the question of its test.</summary>
+    /// <summary>For a job with differential privacy: the question of its evaluation.</summary>
     PrivateQuestion CreateQuestion(AnalysisState state, NoisyTest test, QueryColumns columns);
 
     /// <summary>For a job with differential privacy: the range of the target, in the units of the

@@ -96,8 +96,8 @@ internal sealed class SubgroupRule(
             return $"No analysed patient has a value in '{subgroup.Name}'.";
         var contributingHospitals = counts.CountHolders(subgroup.Asked.Value);
         if (contributingHospitals < Math.Min(RemainingHospitals.DefaultMinimum, counts.HospitalsWithPatients))
-            return $"Fewer than {RemainingHospitals.DefaultMinimum} hospitals have '{subgroup.Name}', so its sums would "
-                + "reveal their own figures.";
+            return $"Fewer than {RemainingHospitals.DefaultMinimum} hospitals have '{subgroup.Name}', "
+                + "so its sums would reveal their own figures.";
         if (patients < (double)patientsPerCoefficient * subgroup.Model.CreateDesign(counts).Columns.Length)
             return $"The model of '{subgroup.Name}' has fewer than {patientsPerCoefficient} patients for each "
                 + "coefficient.";

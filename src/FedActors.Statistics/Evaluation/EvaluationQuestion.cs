@@ -12,7 +12,7 @@ namespace FedActors.Statistics.Evaluation;
 /// <returns>Null if the hospital cannot apply it. Without patients: no cases.</returns>
 public delegate ValueTask<Predictions?> Predictor(JobPatients patients, CancellationToken cancellationToken);
 
-/// <summary>For the sums that follow a test.</summary>
+/// <summary>Extensions for the stages that follow an evaluation.</summary>
 internal static class Predictors
 {
     /// <summary>The predictions that this hospital has given before.</summary>
@@ -24,11 +24,11 @@ internal static class Predictors
 }
 
 /// <summary>A hospital applies a model, and answers one of the two sums of a <see cref="Evaluator"/>.</summary>
-/// <param name="Histogram">The first sum; null while it is asked for.</param>
+/// <param name="Histogram">The first sum; null if this question requests it.</param>
 public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, double[]? Histogram) : ITableQuestion
 {
     private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, ContradictionsAt = 3, CheckedAt = 4;
-    private const int TallyAt = 5;
+    private const int SumVectorAt = 5;
 
     /// <inheritdoc cref="EvaluationGoal.Threshold"/>
     public double Threshold { get; init; } = 0.5;
@@ -36,9 +36,9 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     /// <summary>The name of the target; empty if the prediction has none.</summary>
     public string Outcome { get; init; } = "";
 
-    public int Length => ByOutputAt + (Histogram is null ? 0 : CreateTallyByOutput(Evaluator).Length);
+    public int Length => ByOutputAt + (Histogram is null ? 0 : CreateOutputSumVector(Evaluator).Length);
 
-    private int ByOutputAt => TallyAt + CreateTally().Length;
+    private int ByOutputAt => SumVectorAt + CreateTally().Length;
 
     /// <summary>The lengths of both sums. Sums can decide whether a target is a number, or yes or no.</summary>
     /// <param name="decisions">As in <see cref="EvaluationGoal.Decisions"/>.</param>
@@ -50,8 +50,8 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         var longest = new BaselineHazard([.. new double[BaselineHazard.MaxTimes]], CumulativeHazard: [], Centre: 0);
         var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions, Baseline = longest });
         var histogram = SumVector.Create(evaluator.HistogramLength, 0);
-        var measures = evaluator.CreateTally().Length + CreateTallyByOutput(evaluator).Length;
-        return new MaxVectorLengths(TallyAt + Math.Max(histogram.Length, measures));
+        var measures = evaluator.CreateTally().Length + CreateOutputSumVector(evaluator).Length;
+        return new MaxVectorLengths(SumVectorAt + Math.Max(histogram.Length, measures));
     }
 
     public SumVector CreateTally() =>
@@ -60,7 +60,7 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     /// <summary>The totals of this sum, and of the one before it.</summary>
     public EvaluationSums Read(DecryptedSum sum)
     {
-        var vector = CreateTally().Read(sum.Totals.AsSpan()[TallyAt..]);
+        var vector = CreateTally().Read(sum.Totals.AsSpan()[SumVectorAt..]);
         var sums = new EvaluationSums(
             sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], vector.Counts);
         if (Histogram is null)
@@ -69,7 +69,7 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         {
             Histogram = Histogram,
             Measures = vector,
-            ByOutput = CreateTallyByOutput(Evaluator).Read(sum.Totals.AsSpan()[ByOutputAt..]),
+            ByOutput = CreateOutputSumVector(Evaluator).Read(sum.Totals.AsSpan()[ByOutputAt..]),
             Contradictions = sum.Totals[ContradictionsAt],
             CheckedContradictions = sum.Totals[CheckedAt],
         };
@@ -93,21 +93,21 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
         if (Histogram is not null && InvertedScoreCheck.Run(rows, patients, Outcome) is { } finding)
             answer.Span[patients.IsChecked(finding) ? CheckedAt : ContradictionsAt] = 1;
-        vector.Write(answer.Span[TallyAt..]);
+        vector.Write(answer.Span[SumVectorAt..]);
         if (Histogram is not null)
-            MeasureOutputs(rows, Histogram).Write(answer.Span[ByOutputAt..]);
+            ComputeOutputSums(rows, Histogram).Write(answer.Span[ByOutputAt..]);
     }
 
     /// <summary>The pairs within hospitals, from both sums.</summary>
     internal WithinHospitals ReadPairs(EvaluationSums sums) =>
         new(sums.ByOutput!, OutputSums.Ratios * Evaluator.RankedOutputs, Evaluator.RankedOutputs);
 
-    private static SumVector CreateTallyByOutput(Evaluator evaluator) =>
+    private static SumVector CreateOutputSumVector(Evaluator evaluator) =>
         SumVector.Create(0, RatioSums.Length * (OutputSums.Ratios + WithinHospitals.Ratios) * evaluator.RankedOutputs);
 
-    private SumVector MeasureOutputs(Predictions rows, double[] histogram)
+    private SumVector ComputeOutputSums(Predictions rows, double[] histogram)
     {
-        var vector = CreateTallyByOutput(Evaluator);
+        var vector = CreateOutputSumVector(Evaluator);
         var outputs = Evaluator.RankedOutputs;
         OutputSums.Measure(rows, Evaluator.Rank(rows, histogram), Threshold, vector, first: 0);
         WithinHospitals.Measure(rows, outputs, vector, first: OutputSums.Ratios * outputs);
@@ -115,7 +115,7 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     }
 }
 
-/// <summary>The state part that is written by a <see cref="Evaluator"/>.</summary>
+/// <summary>The totals of the two secure sums of an <see cref="Evaluator"/>.</summary>
 /// <param name="Failures">The hospitals that could not apply the model.</param>
 /// <param name="OtherOutcomes">The hospitals whose script sent other outcomes than the target's.</param>
 [StatePart("evaluation-sums")]

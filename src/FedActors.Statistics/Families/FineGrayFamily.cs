@@ -1,7 +1,7 @@
 //  Regression for the cumulative incidence of one cause
-//      A patient with a competing event stays at risk. Her weight is the chance that she would still be followed.
-//      Each hospital estimates that chance alone, and is a stratum. This equals R's finegray() within each hospital,
-//      and then coxph with errors clustered by patient. It is not cmprsk's crr.
+//      A patient with a competing event stays at risk. Her weight is the probability that she would still be followed.
+//      Each hospital estimates that probability alone, and is a stratum. This equals R's finegray() within each
+//      hospital, and then coxph with errors clustered by patient. It is not cmprsk's crr.
 //  Source:   Fine, Gray, JASA 1999;94:496; Geskus, Biometrics 2011;67:39.
 //  Size:     one row for each competing event and each later stretch between two censored times that has an event.
 
@@ -37,8 +37,8 @@ internal sealed class FineGrayFamily : RegressionFamily
                 $"The job names no cause of '{status.Name}'. Its first value means censored.",
                 $"Write etype with one of: {string.Join(", ", status.Levels.Skip(1))}.");
         var name = $"{status.Name} == {Syntax.QuoteText(keys.Etype!)}";
-        var ofCause = outcome with { Event = status.Test(level => level == cause) with { Name = name } };
-        return new Subdistribution(formula, ofCause, status, cause, keys.IsBreslow);
+        var causeOutcome = outcome with { Event = status.Test(level => level == cause) with { Name = name } };
+        return new Subdistribution(formula, causeOutcome, status, cause, keys.IsBreslow);
     }
 }
 
@@ -50,7 +50,7 @@ internal sealed class Subdistribution(
     : CoxSpec(formula, outcome, isBreslow)
 {
     // Every time is at least 0.
-    private const double Beginning = -1;
+    private const double BeforeTimeZero = -1;
 
     public override string Title => "a Fine-Gray model";
     public override string Ratio => "subdistribution hazard ratio";
@@ -83,36 +83,36 @@ internal sealed class Subdistribution(
 
     public override PatientTable Expand(PatientTable rows, PatientRecords records, Design design, StandardErrors errors)
     {
-        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
-        var values = new double[checked(pieces.Count * rows.Features)];
-        foreach (var (index, piece) in pieces.Index())
-            rows.Row(piece.Record).CopyTo(values.AsSpan(index * rows.Features));
+        var periods = ListRiskPeriods(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
+        var values = new double[checked(periods.Count * rows.Features)];
+        foreach (var (index, period) in periods.Index())
+            rows.Row(period.Record).CopyTo(values.AsSpan(index * rows.Features));
         var outcomes = Outcomes.Survival(
-            Read(piece => piece.Stop), Read(piece => rows.Labels[piece.Record]),
-            Read(piece => rows.Outcomes.Strata[piece.Record]), Read(piece => piece.Start));
-        return new PatientTable(rows.FeatureNames, values, outcomes, Read(piece => piece.Record))
+            Read(period => period.Stop), Read(period => rows.Labels[period.Record]),
+            Read(period => rows.Outcomes.Strata[period.Record]), Read(period => period.Start));
+        return new PatientTable(rows.FeatureNames, values, outcomes, Read(period => period.Record))
         {
-            Weights = Read(piece => piece.Weight * rows.GetWeight(piece.Record)),
-            Offsets = rows.Offsets is { } offsets ? Read(piece => offsets[piece.Record]) : null,
+            Weights = Read(period => period.Weight * rows.GetWeight(period.Record)),
+            Offsets = rows.Offsets is { } offsets ? Read(period => offsets[period.Record]) : null,
         };
 
-        T[] Read<T>(Func<Piece, T> read) => [.. pieces.Select(read)];
+        T[] Read<T>(Func<RiskPeriod, T> read) => [.. periods.Select(read)];
     }
 
     // Kaplan-Meier for the end of follow-up, just before each time. At a tie, events come before censoring.
-    private static Dictionary<double, double> EstimateFollowUp(double[] times, double[] causes)
+    private static Dictionary<double, double> EstimateCensoringSurvival(double[] times, double[] causes)
     {
-        var before = new Dictionary<double, double>();
-        var share = 1.0;
-        var later = times.Length;
+        var survivalBefore = new Dictionary<double, double>();
+        var survival = 1.0;
+        var remaining = times.Length;
         foreach (var tie in times.Zip(causes).GroupBy(one => one.First, one => one.Second).OrderBy(tie => tie.Key))
         {
-            before[tie.Key] = share;
-            later -= tie.Count();
+            survivalBefore[tie.Key] = survival;
+            remaining -= tie.Count();
             var censored = tie.Count(level => level == 0);
-            share *= censored == 0 ? 1 : (double)later / (later + censored);
+            survival *= censored == 0 ? 1 : (double)remaining / (remaining + censored);
         }
-        return before;
+        return survivalBefore;
     }
 
     // The three endings as one category, for the checks of the hospitals' data.
@@ -130,25 +130,25 @@ internal sealed class Subdistribution(
         }
     }
 
-    private IEnumerable<Piece> ListPieces(double[] times, double[] causes)
+    private IEnumerable<RiskPeriod> ListRiskPeriods(double[] times, double[] causes)
     {
-        var followed = EstimateFollowUp(times, causes);
+        var censoringSurvival = EstimateCensoringSurvival(times, causes);
         // A weight only matters at the times of events, and stays the same until somebody is censored.
         double[] ends = [.. times.Where((_, i) => causes[i] == cause).GroupBy(
-            time => followed[time], (_, same) => same.Max()).Order()];
+            time => censoringSurvival[time], (_, same) => same.Max()).Order()];
         foreach (var (record, time) in times.Index())
         {
-            yield return new Piece(record, Beginning, time, Weight: 1);
+            yield return new RiskPeriod(record, BeforeTimeZero, time, Weight: 1);
             if (causes[record] == 0 || causes[record] == cause)
                 continue;
             var start = time;
             foreach (var end in ends.Where(end => end > time))
             {
-                yield return new Piece(record, start, end, followed[end] / followed[time]);
+                yield return new RiskPeriod(record, start, end, censoringSurvival[end] / censoringSurvival[time]);
                 start = end;
             }
         }
     }
 
-    private readonly record struct Piece(int Record, double Start, double Stop, double Weight);
+    private readonly record struct RiskPeriod(int Record, double Start, double Stop, double Weight);
 }

@@ -22,7 +22,7 @@ internal sealed class NegativeBinomialFamily : GlmFamily
     public override string Ratio => "rate ratio";
     public override string InverseLink => "exp";
 
-    // That of the first search.
+    // The initial fit is a Poisson regression.
     public override Distribution Distribution { get; } = new PoissonDistribution();
 
     public override ModelSpec Bind(Formula formula, FamilyKeys keys) => new Spec(this, formula);
@@ -67,7 +67,8 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
     // The diagnostics end with the sum of (outcome - mean)² - outcome, and with that of mean².
     private const int ExcessAt = GlmTotals.Length, SquaredMeansAt = ExcessAt + 1;
 
-    /// <summary>Null for a point of the Poisson fit. Only a hospital or a job's end may call this.</summary>
+    /// <summary>Null for a point of the Poisson fit. Math.Exp can differ between platforms, so call this only locally
+    /// or for the final report.</summary>
     public double? FindTheta(double[] point) => HasTheta(point) ? Math.Exp(point[Columns]) : null;
 
     public override Distribution FindDistribution(double[] point) =>
@@ -78,12 +79,12 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
 
     public override Fit Continue(Fit finished)
     {
-        var minimiser = finished.Search!;
+        var search = finished.Search!;
         var totals = finished.Final!.Diagnostics;
         var theta = totals[SquaredMeansAt] / totals[ExcessAt];
-        if (HasTheta(minimiser.Point) || theta is not (> 0 and < MaxTheta))
+        if (HasTheta(search.Point) || theta is not (> 0 and < MaxTheta))
             return finished;
-        var start = minimiser.Status == FitStatus.Converged ? minimiser.Point : Begin(finished.Moments!);
+        var start = search.Status == FitStatus.Converged ? search.Point : Begin(finished.Moments!);
         var next = MinimiserState.Begin([.. start, PortableMath.Log(theta)]);
         return finished with { Stage = FitStage.Search, Search = next, Final = null };
     }
@@ -97,7 +98,7 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
     public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
     {
         var excess = 0.0;
-        var squares = 0.0;
+        var squaredMeans = 0.0;
         for (var row = 0; row < prepared.Rows; row++)
         {
             var weight = prepared.GetWeight(row);
@@ -106,9 +107,9 @@ internal sealed record NegativeBinomialLikelihood(int Columns, InterceptKind Int
             var outcome = prepared.Labels[row];
             var mean = Distribution.Predict(prepared.Score(row, fit.Search!.Point.AsSpan(0, Columns)));
             excess += weight * ((outcome - mean) * (outcome - mean) - outcome);
-            squares += weight * mean * mean;
+            squaredMeans += weight * mean * mean;
         }
-        return [.. base.SumDiagnostics(rows, prepared, fit), excess, squares];
+        return [.. base.SumDiagnostics(rows, prepared, fit), excess, squaredMeans];
     }
 
     public override IEnumerable<string> QualifyErrors(double[] point) =>

@@ -65,7 +65,7 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
         .. base.Describe(design),
     ];
 
-    /// <summary>Each hospital shifts all thresholds by an intercept of its own. They share their distances.</summary>
+    /// <summary>Each hospital shifts all thresholds by an intercept of its own. The distances are common.</summary>
     /// <param name="FixedThresholds">The first thresholds that stay 0. A fit needs one, because the intercepts take
     /// its place.</param>
     private sealed record HospitalShift(int Columns, ImmutableArray<int> Classes, int FixedThresholds)
@@ -103,11 +103,11 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
             [.. new double[Columns], .. Enumerable.Range(1, Thresholds).Select(
                 k => PortableMath.Log((double)k / (Classes.Length - k)) + moments.MeanOffset)];
 
-        public override Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments)
+        public override Contrast[] ListTerms(Contrast[] columnTerms, ColumnMoments moments)
         {
             var thresholds = Enumerable.Range(Columns, Thresholds)
-                .Select(own => Contrast.Shift(new Contrast.Part(own, 1), moments, sign: 1));
-            return [.. ofColumns, .. thresholds];
+                .Select(threshold => Contrast.Shift(new Contrast.Part(threshold, 1), moments, sign: 1));
+            return [.. columnTerms, .. thresholds];
         }
 
         // Thresholds in the wrong order give no finite loss, so the search halves its step.
@@ -120,25 +120,25 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
             var upper = rank < Thresholds ? point[Columns + rank] - linearPredictor : double.PositiveInfinity;
             var lower = rank > 0 ? point[Columns + rank - 1] - linearPredictor : double.NegativeInfinity;
 
-            // The chance is F(upper) (1 - F(lower)) (1 - exp(lower - upper)). Each factor keeps its digits.
+            // The probability is F(upper) (1 - F(lower)) (1 - exp(lower - upper)). This form avoids cancellation.
             var loss = 0.0;
             if (rank < Thresholds)
-                loss += AddPart(Logistic.Evaluate(outcome: 1, upper), Subtract(rank, rows.Row(row)));
+                loss += AddPart(Logistic.Evaluate(outcome: 1, upper), DifferentiateCutPoint(rank, rows.Row(row)));
             if (rank > 0)
-                loss += AddPart(Logistic.Evaluate(outcome: 0, lower), Subtract(rank - 1, rows.Row(row)));
+                loss += AddPart(Logistic.Evaluate(outcome: 0, lower), DifferentiateCutPoint(rank - 1, rows.Row(row)));
             if (rank > 0 && rank < Thresholds)
             {
-                var widening = new double[Parameters];
-                widening[Columns + rank] = 1;
-                widening[Columns + rank - 1] = -1;
-                loss += AddPart(EvaluateWidth(point[Columns + rank] - point[Columns + rank - 1]), widening);
+                var widthGradient = new double[Parameters];
+                widthGradient[Columns + rank] = 1;
+                widthGradient[Columns + rank - 1] = -1;
+                loss += AddPart(EvaluateWidth(point[Columns + rank] - point[Columns + rank - 1]), widthGradient);
             }
             return loss;
 
-            double AddPart(RowLoss part, double[] slopes)
+            double AddPart(RowLoss part, double[] derivatives)
             {
-                TensorPrimitives.MultiplyAdd(slopes, weight * part.Residual, gradient, gradient);
-                OuterProducts.Add(slopes, weight * part.Curvature, hessian);
+                TensorPrimitives.MultiplyAdd(derivatives, weight * part.Residual, gradient, gradient);
+                OuterProducts.Add(derivatives, weight * part.Curvature, hessian);
                 return weight * part.Loss;
             }
         }
@@ -150,12 +150,12 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
         }
 
         // The derivatives of a threshold minus the linear predictor.
-        private double[] Subtract(int threshold, ReadOnlySpan<double> inputs)
+        private double[] DifferentiateCutPoint(int threshold, ReadOnlySpan<double> inputs)
         {
-            var slopes = new double[Parameters];
-            TensorPrimitives.Negate(inputs, slopes);
-            slopes[Columns + threshold] = 1;
-            return slopes;
+            var derivatives = new double[Parameters];
+            TensorPrimitives.Negate(inputs, derivatives);
+            derivatives[Columns + threshold] = 1;
+            return derivatives;
         }
     }
 }

@@ -22,7 +22,7 @@ namespace FedActors.Statistics.Families;
 internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> VarianceSlope, int Points)
     : Likelihood(Plain.Columns, Plain.Intercept)
 {
-    private const double FirstDeviation = 0.5;
+    private const double InitialDeviation = 0.5;
 
     // For central differences of the gradient. The columns are scaled.
     private const double Perturbation = 1e-4;
@@ -47,7 +47,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         return within.SumDiagnostics(rows, within.Profile(prepared, fit.Search!.Point), fit);
     }
 
-    public override double[] Begin(ColumnMoments moments) => [.. Plain.Begin(moments), FirstDeviation];
+    public override double[] Begin(ColumnMoments moments) => [.. Plain.Begin(moments), InitialDeviation];
 
     public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
@@ -62,25 +62,27 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         {
             var change = Integrate(k, Perturbation)
                 .Slopes.Zip(Integrate(k, -Perturbation).Slopes, (up, down) => up - down);
-            foreach (var (j, value) in Project(rows, [.. change]).Index())
-                hessian[PackedSymmetricMatrix.Locate(Parameters, j, k)] += value / (j == k
-                    ? 2 * Perturbation : 4 * Perturbation);
+            // An off-diagonal entry is estimated twice, and gets the mean.
+            foreach (var (j, value) in ToParameterGradient(rows, [.. change]).Index())
+                hessian[PackedSymmetricMatrix.Locate(Parameters, j, k)] +=
+                    value / (j == k ? 2 * Perturbation : 4 * Perturbation);
         }
         var (loss, slopes) = Integrate(Columns, 0);
         var saturated = outcomes.Sum(Plain.Distribution.Saturate);
-        return new Derivatives(rows.Rows, loss - saturated, Project(rows, slopes), hessian);
+        return new Derivatives(rows.Rows, loss - saturated, ToParameterGradient(rows, slopes), hessian);
 
         Integral Integrate(int parameter, double change)
         {
             if (parameter == Columns)
-                return new Hospital(this, outcomes, linearPredictors, point[^1] + change).Integrate(nodes);
-            double[] moved = [.. linearPredictors.Select(
+                return new HospitalIntegrand(this, outcomes, linearPredictors, point[^1] + change).Integrate(nodes);
+            double[] perturbed = [.. linearPredictors.Select(
                 (linearPredictor, row) => linearPredictor + change * rows.Row(row)[parameter])];
-            return new Hospital(this, outcomes, moved, point[^1]).Integrate(nodes);
+            return new HospitalIntegrand(this, outcomes, perturbed, point[^1]).Integrate(nodes);
         }
     }
 
-    // The loss is convex in the slopes, but not in the deviation. That then moves by half its size, or a little.
+    // The loss is convex in the coefficients, but not in the deviation. If the Hessian is not positive definite
+    // there, replace that row, so that the deviation moves by half its size, or by a small minimum step.
     public override Derivatives Stabilise(Derivatives totals, double[] point)
     {
         if (new Cholesky(totals.ReadCurvature, Enumerable.Range(0, Parameters), MinPivot).Kept.Contains(Columns))
@@ -88,13 +90,14 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         double[] hessian = [.. totals.Hessian];
         for (var k = 0; k < Columns; k++)
             hessian[PackedSymmetricMatrix.Locate(Parameters, k, Columns)] = 0;
-        var step = Math.Max(Math.Abs(point[^1]) / 2, FirstDeviation / 100);
+        var step = Math.Max(Math.Abs(point[^1]) / 2, InitialDeviation / 100);
         hessian[^1] = Math.Max(Math.Abs(totals.Gradient[^1]) / step, MinPivot);
         return totals with { Hessian = hessian };
     }
 
-    // From the slopes by each row's linear predictor, and then by the deviation, to those by the parameters.
-    private double[] Project(PatientTable rows, double[] slopes)
+    // The chain rule: converts derivatives with respect to each row's linear predictor, and then the deviation, into
+    // the gradient of the parameters.
+    private double[] ToParameterGradient(PatientTable rows, double[] slopes)
     {
         var gradient = new double[Columns];
         for (var row = 0; row < rows.Rows; row++)
@@ -111,7 +114,7 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         return [.. parts.EigenValues.Select((value, k) => new Node(value.Real, Math.Pow(parts.EigenVectors[0, k], 2)))];
     }
 
-    private sealed record Node(double Place, double Weight);
+    private sealed record Node(double Abscissa, double Weight);
 
     /// <param name="Slopes">Of the loss: by each row's linear predictor, and then by the deviation.</param>
     private sealed record Integral(double Loss, double[] Slopes);
@@ -121,7 +124,8 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
     /// <param name="Bends">The slope of each row's curvature.</param>
     private sealed record Slice(double Value, double[] Residuals, double[] Curvatures, double[] Bends);
 
-    private sealed class Hospital(Quadrature model, double[] outcomes, double[] linearPredictors, double deviation)
+    private sealed class HospitalIntegrand(
+        Quadrature model, double[] outcomes, double[] linearPredictors, double deviation)
     {
         private const int MaxSteps = 200;
         private const double Tolerance = 1e-12;
@@ -129,52 +133,52 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
         public Integral Integrate(Node[] nodes)
         {
             var mode = FindMode();
-            var top = Evaluate(mode);
-            var information = top.Curvatures.Sum();
+            var atMode = Evaluate(mode);
+            var information = atMode.Curvatures.Sum();
             var curvature = 1 + deviation * deviation * information;
             var width = 1 / Math.Sqrt(curvature);
 
             // The mean of the slopes at the nodes, and of what a move of the nodes changes.
             var slopes = new double[linearPredictors.Length + 1];
             double total = 0, byMode = 0, byWidth = 0;
-            foreach (var (place, weight) in nodes)
+            foreach (var (abscissa, weight) in nodes)
             {
-                var intercept = mode + width * place;
+                var intercept = mode + width * abscissa;
                 var slice = Evaluate(intercept);
-                var share = weight * Math.Exp(place * place / 2 + top.Value - slice.Value);
-                if (!(share > 0))
+                var nodeWeight = weight * Math.Exp(abscissa * abscissa / 2 + atMode.Value - slice.Value);
+                if (!(nodeWeight > 0))
                     continue;
                 var slope = deviation * slice.Residuals.Sum() + intercept;
-                total += share;
-                byMode += share * slope;
-                byWidth += share * slope * place;
+                total += nodeWeight;
+                byMode += nodeWeight * slope;
+                byWidth += nodeWeight * slope * abscissa;
                 TensorPrimitives.MultiplyAdd(
-                    [.. slice.Residuals, intercept * slice.Residuals.Sum()], share, slopes, slopes);
+                    [.. slice.Residuals, intercept * slice.Residuals.Sum()], nodeWeight, slopes, slopes);
             }
             TensorPrimitives.Divide(slopes, total, slopes);
 
             var byCurvature = (1 / width - byWidth / total) * width * width * width / 2;
-            var bend = deviation * deviation * top.Bends.Sum();
-            byMode = byMode / total + byCurvature * deviation * bend;
+            var totalCurvatureDerivative = deviation * deviation * atMode.Bends.Sum();
+            byMode = byMode / total + byCurvature * deviation * totalCurvatureDerivative;
             for (var row = 0; row < linearPredictors.Length; row++)
                 slopes[row] += deviation
-                    * (byCurvature * deviation * top.Bends[row] - byMode * top.Curvatures[row] / curvature);
-            slopes[^1] += byCurvature * (2 * deviation * information + mode * bend)
-                - byMode * (top.Residuals.Sum() + deviation * mode * information) / curvature;
-            return new Integral(top.Value - Math.Log(width * total), slopes);
+                    * (byCurvature * deviation * atMode.Bends[row] - byMode * atMode.Curvatures[row] / curvature);
+            slopes[^1] += byCurvature * (2 * deviation * information + mode * totalCurvatureDerivative)
+                - byMode * (atMode.Residuals.Sum() + deviation * mode * information) / curvature;
+            return new Integral(atMode.Value - Math.Log(width * total), slopes);
         }
 
         // Newton's method. A step moves the linear predictors by at most 1, because longer ones can overshoot.
         private double FindMode()
         {
             var mode = 0.0;
-            var longest = 1 / Math.Abs(deviation);
+            var maxStep = 1 / Math.Abs(deviation);
             for (var k = 0; k < MaxSteps; k++)
             {
                 var slice = Evaluate(mode);
-                var step = (deviation * slice.Residuals.Sum() + mode) / (1
-                    + deviation * deviation * slice.Curvatures.Sum());
-                mode -= Math.Clamp(step, -longest, longest);
+                var step = (deviation * slice.Residuals.Sum() + mode)
+                    / (1 + deviation * deviation * slice.Curvatures.Sum());
+                mode -= Math.Clamp(step, -maxStep, maxStep);
                 if (!(Math.Abs(step) > Tolerance))
                     break;
             }

@@ -19,7 +19,7 @@ internal sealed class TimeIntervals
     private const string Key = "times", Name = "interval";
 
     // An event at time 0 has no time at risk, which has no logarithm. This share of the interval changes no estimate.
-    private const double Instant = 1e-10;
+    private const double MinExposureFraction = 1e-10;
 
     private readonly SurvivalOutcome _outcome;
 
@@ -39,7 +39,7 @@ internal sealed class TimeIntervals
         ImmutableArray<string> names = [.. Enumerable.Range(0, Grid.Intervals).Select(Grid.Name)];
         Variable = new Variable(last with { Name = Name, Levels = names });
         Event = Expression.Combine(ValueKind.Condition,
-            values => FindEvent(values[0], values[1]) < Grid.Intervals ? 1 : 0, outcome.Time, outcome.Event);
+            values => FindEventInterval(values[0], values[1]) < Grid.Intervals ? 1 : 0, outcome.Time, outcome.Event);
     }
 
     /// <summary>Is true for a row with an event until the last time.</summary>
@@ -63,29 +63,31 @@ internal sealed class TimeIntervals
     }
 
     /// <summary>One row for each record and interval.</summary>
-    /// <param name="whole">One row for each record, with the columns of the design.</param>
+    /// <param name="records">One row for each record, with the columns of the design.</param>
     /// <param name="patients">The patient of each record; null if the fit does not ask for it.</param>
-    public PatientTable Split(PatientTable whole, Design design, int[]? patients)
+    public PatientTable Split(PatientTable records, Design design, int[]? patients)
     {
-        var pieces = ListPieces(whole).ToList();
-        var own = design.Columns.Index().Where(column => column.Item.Factors is [var only] && only.Variable == Variable)
+        var episodes = ListEpisodes(records).ToList();
+        var intervalByColumn = design.Columns.Index()
+            .Where(column => column.Item.Factors is [var only] && only.Variable == Variable)
             .ToDictionary(column => column.Index, column => column.Item.Factors[0].Index);
-        var values = new double[checked(pieces.Count * whole.Features)];
-        foreach (var (index, piece) in pieces.Index())
+        var values = new double[checked(episodes.Count * records.Features)];
+        foreach (var (index, episode) in episodes.Index())
         {
-            var row = values.AsSpan(index * whole.Features, whole.Features);
-            whole.Row(piece.Record).CopyTo(row);
-            foreach (var (column, interval) in own)
-                row[column] = interval == piece.Interval ? 1 : 0;
+            var row = values.AsSpan(index * records.Features, records.Features);
+            records.Row(episode.Record).CopyTo(row);
+            foreach (var (column, interval) in intervalByColumn)
+                row[column] = interval == episode.Interval ? 1 : 0;
         }
-        var events = Outcomes.Real([.. pieces.Select(piece => piece.HasEvent ? 1.0 : 0)]);
-        return new PatientTable(whole.FeatureNames, values, events, Repeat(patients))
+        var events = Outcomes.Real([.. episodes.Select(episode => episode.HasEvent ? 1.0 : 0)]);
+        return new PatientTable(records.FeatureNames, values, events, Repeat(patients))
         {
-            Weights = Repeat(whole.Weights),
-            Offsets = [.. pieces.Select(piece => Math.Log(piece.Exposure) + (whole.Offsets?[piece.Record] ?? 0))],
+            Weights = Repeat(records.Weights),
+            Offsets =
+                [.. episodes.Select(episode => Math.Log(episode.Exposure) + (records.Offsets?[episode.Record] ?? 0))],
         };
 
-        T[]? Repeat<T>(T[]? ofRecords) => ofRecords is null ? null : [.. pieces.Select(one => ofRecords[one.Record])];
+        T[]? Repeat<T>(T[]? perRecord) => perRecord is null ? null : [.. episodes.Select(one => perRecord[one.Record])];
     }
 
     // The coefficient of an interval describes all who reach it. Nobody is left out for the length of her follow-up.
@@ -98,25 +100,26 @@ internal sealed class TimeIntervals
             + "study.");
     }
 
-    private int FindEvent(double time, double status) => status == 1 ? Grid.Find(time) : Grid.Intervals;
+    private int FindEventInterval(double time, double status) => status == 1 ? Grid.Find(time) : Grid.Intervals;
 
-    private IEnumerable<Piece> ListPieces(PatientTable whole)
+    private IEnumerable<Episode> ListEpisodes(PatientTable records)
     {
-        for (var record = 0; record < whole.Rows; record++)
+        for (var record = 0; record < records.Rows; record++)
         {
-            var entry = whole.Outcomes.Entries.IsEmpty ? 0 : whole.Outcomes.Entries[record];
-            var exit = whole.Outcomes.Times[record];
-            var ofEvent = FindEvent(exit, whole.Labels[record]);
+            var entry = records.Outcomes.Entries.IsEmpty ? 0 : records.Outcomes.Entries[record];
+            var exit = records.Outcomes.Times[record];
+            var eventInterval = FindEventInterval(exit, records.Labels[record]);
             var last = Math.Min(Grid.Find(exit), Grid.Intervals - 1);
             for (var interval = 0; interval <= last; interval++)
             {
                 var exposure = Grid.MeasureExposure(interval, entry, exit);
                 if (exposure > 0 || interval == last)
-                    yield return new Piece(
-                        record, interval, Math.Max(exposure, Instant * Grid.GetWidth(interval)), interval == ofEvent);
+                    yield return new Episode(
+                        record, interval, Math.Max(exposure, MinExposureFraction * Grid.GetWidth(interval)),
+                        interval == eventInterval);
             }
         }
     }
 
-    private readonly record struct Piece(int Record, int Interval, double Exposure, bool HasEvent);
+    private readonly record struct Episode(int Record, int Interval, double Exposure, bool HasEvent);
 }

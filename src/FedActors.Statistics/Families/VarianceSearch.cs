@@ -15,20 +15,22 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Families;
 
-/// <summary>Follows the plain fit of a linear regression, and replaces its estimates.</summary>
-internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnalysis
+/// <summary>Estimates the variance ratio of a linear mixed model. It runs after the ordinary least-squares fit, and
+/// replaces its estimates.</summary>
+internal sealed class VarianceSearch(FormulaFit main, bool isReml) : IAnalysis
 {
-    private const int Points = 13, Zooms = 4;
+    private const int GridPoints = 13, Refinements = 4;
 
     // For log(ratio). The lowest ratio counts as 0.
-    private const double Lowest = -24, Highest = 24;
+    private const double MinLogRatio = -24, MaxLogRatio = 24;
 
-    public AnalysisLimits Limits { get; } = new(Zooms + 1) { Sums = [FitQuestion.Sums] };
+    public AnalysisLimits Limits { get; } = new(Refinements + 1) { Sums = [FitQuestion.Sums] };
 
     public MaxVectorLengths MaxVectorLengths =>
-        MaxVectorLengths.OfReals((long)Points * Profile.Measure(main.Model.WidestMethod.Columns));
+        MaxVectorLengths.OfReals((long)GridPoints * Profile.Measure(main.Model.WidestMethod.Columns));
 
-    /// <summary>The variance of the intercepts over that of the errors, and the log-likelihood.</summary>
+    /// <summary>Returns the ratio of intercept variance to error variance, and the log-likelihood; null until the
+    /// search ends.</summary>
     public static Found? Read(AnalysisState state) => state.Find<Found>();
 
     public Step? NextStep(AnalysisState state)
@@ -37,7 +39,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         if (Read(state) is not null || fit.Search!.Status != FitStatus.Converged)
             return null;
         var input = main.CreateInput(state);
-        var ratios = Array.ConvertAll(ListPlaces(state), ToRatio);
+        var ratios = Array.ConvertAll(ListLogRatios(state), ToRatio);
         var question =
             TableQuestion.AskForReals(
                 ratios.Length * Profile.Measure(input.Method.Columns), async (patients, cancellationToken) =>
@@ -52,36 +54,36 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
     {
         var fit = main.Fitting.Read(state);
         var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
-        var places = ListPlaces(state);
-        var profiles = totals.Chunk(totals.Length / places.Length).Select(one => new Profile(one, fit, isRestricted))
+        var logRatios = ListLogRatios(state);
+        var profiles = totals.Chunk(totals.Length / logRatios.Length).Select(one => new Profile(one, fit, isReml))
             .ToList();
         if (profiles is not [var last])
-            return state.With(Narrow(places, profiles, isLast: state.Sums + 1 >= Zooms));
-        return main.Fitting.Keep(state, last.Replace()).With(new Found(ToRatio(places[0]), -last.Deviance / 2));
+            return state.With(NarrowBracket(logRatios, profiles, isLast: state.Sums + 1 >= Refinements));
+        return main.Fitting.Keep(state, last.Replace()).With(new Found(ToRatio(logRatios[0]), -last.Deviance / 2));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    private static double ToRatio(double place) => place == Lowest ? 0 : PortableMath.Exp(place);
+    private static double ToRatio(double logRatio) => logRatio == MinLogRatio ? 0 : PortableMath.Exp(logRatio);
 
-    private static double[] ListPlaces(AnalysisState state)
+    private static double[] ListLogRatios(AnalysisState state)
     {
-        var (low, high) = state.Find<Bracket>() ?? new Bracket(Lowest, Highest);
+        var (low, high) = state.Find<Bracket>() ?? new Bracket(MinLogRatio, MaxLogRatio);
         return low == high
             ? [low]
-            : [.. Enumerable.Range(0, Points - 1).Select(k => low + (high - low) * k / (Points - 1)), high];
+            : [.. Enumerable.Range(0, GridPoints - 1).Select(k => low + (high - low) * k / (GridPoints - 1)), high];
     }
 
     // The lowest of the minima. A minimum lies where the slope turns upwards, or at an end.
-    private static Bracket Narrow(double[] places, List<Profile> profiles, bool isLast)
+    private static Bracket NarrowBracket(double[] logRatios, List<Profile> profiles, bool isLast)
     {
-        var turns = Enumerable.Range(0, Points + 1)
-            .Where(k => (k == 0 || profiles[k - 1].Slope < 0) && (k == Points || !(profiles[k].Slope < 0)));
-        var best = turns.MinBy(
-            k => Math.Min(profiles[Math.Max(0, k - 1)].Deviance, profiles[Math.Min(k, Points - 1)].Deviance));
-        if (best is 0 or Points)
-            return new Bracket(places[Math.Max(0, best - 1)], places[Math.Max(0, best - 1)]);
-        var (low, high) = (places[best - 1], places[best]);
+        var localMinima = Enumerable.Range(0, GridPoints + 1)
+            .Where(k => (k == 0 || profiles[k - 1].Slope < 0) && (k == GridPoints || !(profiles[k].Slope < 0)));
+        var best = localMinima.MinBy(
+            k => Math.Min(profiles[Math.Max(0, k - 1)].Deviance, profiles[Math.Min(k, GridPoints - 1)].Deviance));
+        if (best is 0 or GridPoints)
+            return new Bracket(logRatios[Math.Max(0, best - 1)], logRatios[Math.Max(0, best - 1)]);
+        var (low, high) = (logRatios[best - 1], logRatios[best]);
         var root = low + (high - low) * profiles[best - 1].Slope / (profiles[best - 1].Slope - profiles[best].Slope);
         return isLast ? new Bracket(root, root) : new Bracket(low, high);
     }
@@ -99,48 +101,50 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         private readonly int _columns;
         private readonly double _rows;
         private readonly double[] _products;                                    // Z' V⁻¹ Z
-        private readonly double[] _change;                                      // of the coefficients
-        private readonly double _squares;
+        private readonly double[] _coefficientChange;                                      // of the coefficients
+        private readonly double _residualSquares;
         private readonly double _degreesOfFreedom;
         private readonly int _rank;
 
-        public Profile(double[] totals, Fit fit, bool isRestricted)
+        public Profile(double[] totals, Fit fit, bool isReml)
         {
             _fit = fit;
             _columns = fit.Search!.Point.Length;
             _rows = fit.Final!.Derivatives.Rows;
             var triangle = PackedSymmetricMatrix.Length(_columns + 1);
             _products = totals[2..(2 + triangle)];
-            var falls = totals[(2 + triangle)..];                               // minus their slopes
+            var negativeDerivatives = totals[(2 + triangle)..];                               // of the products
 
             var information =
                 new Cholesky(Read, Enumerable.Range(0, _columns).Except(fit.Search.Aliased), tolerance: 0);
             _rank = information.Kept.Count;
-            _degreesOfFreedom = isRestricted ? _rows - _rank : _rows;
-            _change = information.Solve([.. Enumerable.Range(0, _columns).Select(k => Read(k, _columns))]);
-            double[] residual = [.. _change.Select(change => -change), 1];
-            _squares =
+            _degreesOfFreedom = isReml ? _rows - _rank : _rows;
+            _coefficientChange = information.Solve([.. Enumerable.Range(0, _columns).Select(k => Read(k, _columns))]);
+            double[] residual = [.. _coefficientChange.Select(change => -change), 1];
+            _residualSquares =
                 Math.Max(DeterministicSum.Dot(residual, OuterProducts.Multiply(_products, residual)), double.Epsilon);
             Deviance = totals[0]
-                + _degreesOfFreedom * (1 + PortableMath.Log(2 * Math.PI * _squares / _degreesOfFreedom));
+                + _degreesOfFreedom * (1 + PortableMath.Log(2 * Math.PI * _residualSquares / _degreesOfFreedom));
             Slope = totals[1] - _degreesOfFreedom * DeterministicSum.Dot(
-                residual, OuterProducts.Multiply(falls, residual)) / _squares;
-            if (!isRestricted)
+                residual, OuterProducts.Multiply(negativeDerivatives, residual)) / _residualSquares;
+            if (!isReml)
                 return;
             Deviance += information.LogDeterminant
                 + 2 * information.Kept.Sum(k => PortableMath.Log(fit.Moments!.Scales[k]));
             Slope -= information.Kept.Sum(k =>
                 information.Solve(
-                    [.. _change.Select((_, j) => falls[PackedSymmetricMatrix.Locate(_columns + 1, j, k)])])[k]);
+                    [.. _coefficientChange.Select(
+                        (_, j) => negativeDerivatives[PackedSymmetricMatrix.Locate(_columns + 1, j, k)])])[k]);
         }
 
         /// <summary>Minus twice the log-likelihood, at the best coefficients and variance of errors.</summary>
         public double Deviance { get; }
 
-        /// <summary>Of the deviance, by the ratio.</summary>
+        /// <summary>The derivative of the deviance with respect to the variance ratio.</summary>
         public double Slope { get; }
 
-        /// <summary>The numbers of one ratio.</summary>
+        /// <summary>The vector length for one ratio: log det V and its derivative, then Z' V⁻¹ Z and its negated
+        /// derivative.</summary>
         public static int Measure(int columns) => 2 + 2 * PackedSymmetricMatrix.Length(columns + 1);
 
         /// <summary>One hospital's part, ratio after ratio. </summary>
@@ -171,8 +175,8 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
             var hessian = Enumerable.Range(0, _columns)
                 .SelectMany(i => Enumerable.Range(i, _columns - i).Select(j => Read(i, j)));
             var sums = new Derivatives(
-                _rows, _squares / 2 * (_rows - _rank) / _degreesOfFreedom, new double[_columns], [.. hessian]);
-            double[] point = [.. _fit.Search!.Point.Zip(_change, (plain, change) => plain + change)];
+                _rows, _residualSquares / 2 * (_rows - _rank) / _degreesOfFreedom, new double[_columns], [.. hessian]);
+            double[] point = [.. _fit.Search!.Point.Zip(_coefficientChange, (plain, change) => plain + change)];
             return _fit with
             {
                 Search = _fit.Search with { Point = point },

@@ -15,7 +15,7 @@ public sealed record FitRemedies(string Separation, string Unfinished, string En
         () => "To publish its effect, fit analysis = regression with (1 | hospital).";
 }
 
-/// <summary>Words a change of one key, as in "errors = hc0", with the keys that must go for it.</summary>
+/// <summary>Formats the advice to change one key, as in "errors = hc0", including any keys to remove.</summary>
 /// <returns>Null if the job cannot have that change.</returns>
 public delegate string? Proposal(string key, string value);
 
@@ -83,12 +83,12 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     {
         if (OnlyHospitalsSeparate)
             return result.Warn(
-                AnalysisFaults.EstimateMissing, $"No finite estimate exists for {Name(estimates.IsInfinite)}, "
+                AnalysisFaults.EstimateMissing, $"No finite estimate exists for {QuoteTerms(estimates.IsInfinite)}, "
                 + "because such a hospital has no event, or only events. The other estimates hold.",
                 ListTerms(estimates.IsInfinite));
         if (Status == FitStatus.Separated)
             return result.Warn(RegressionFaults.Separation,
-                $"Separation: no finite estimate exists for {Name(estimates.IsInfinite)}. The outcome of some "
+                $"Separation: no finite estimate exists for {QuoteTerms(estimates.IsInfinite)}. The outcome of some "
                 + $"patients is predicted perfectly. {remedies.Separation}", ListTerms(estimates.IsInfinite));
         if (Status == FitStatus.Unfinished)
             return result.Warn(RegressionFaults.NotConverged,
@@ -110,11 +110,12 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     {
         if (estimates.Search.Aliased.Length > 0)
             result = result.Warn(RegressionFaults.Aliased, ExplainAliased(), ListTerms(estimates.IsAliased));
-        if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListRestrained() is [_, ..] restrained)
+        if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListRestrained() is [_, ..] penaltyBound)
             result = result.Warn(RegressionFaults.PenaltyDecides,
-                $"The penalty decides the size of {Name(restrained.Contains)}. Possible causes are separation, few "
+                $"The penalty decides the size of {QuoteTerms(penaltyBound.Contains)}. "
+                + "Possible causes are separation, few "
                 + "patients, or inputs that resemble each other. Do not publish these coefficients as effects.",
-                ListTerms(restrained.Contains));
+                ListTerms(penaltyBound.Contains));
         if (Method.Objective.IsWide && !estimates.IsPenalised)
             result = result.Warn(RegressionFaults.TooWideToCheck,
                 $"The model has more than {Derivatives.MaxForHessian} parameters and no penalty. Nothing has checked "
@@ -126,15 +127,16 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
     private string ExplainAliased()
     {
         var hasStrata = Method.Likelihood.Intercept == InterceptKind.EachHospital;
-        var constant = hasStrata ? "varies within no stratum" : "never varies";
+        var constantClause = hasStrata ? "varies within no stratum" : "never varies";
         var consequence = estimates.IsPenalised || Status == FitStatus.Given
             ? "Terms that repeat each other share their effect."
             : "The fit leaves such a term out.";
-        return $"These terms are aliased: {Name(estimates.IsAliased)}. Each follows from earlier ones, or {constant}. "
+        return $"These terms are aliased: {QuoteTerms(estimates.IsAliased)}. Each follows from earlier ones, "
+            + $"or {constantClause}. "
             + consequence;
     }
 
-    private string Name(Func<int, bool> isMeant) => TruncatedList.Quote(ListTerms(isMeant));
+    private string QuoteTerms(Func<int, bool> predicate) => TruncatedList.Quote(ListTerms(predicate));
 
-    private IEnumerable<string> ListTerms(Func<int, bool> isMeant) => names.Where((_, column) => isMeant(column));
+    private IEnumerable<string> ListTerms(Func<int, bool> predicate) => names.Where((_, column) => predicate(column));
 }

@@ -46,7 +46,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         for (var first = 0; first < rows.Rows; first += RowsAtOnce)
         {
             var curvatures = buffer[..Math.Min(RowsAtOnce, rows.Rows - first)];
-            loss = AddSlopes(rows, first, point, loss, gradient, curvatures);
+            loss = AccumulateGradient(rows, first, point, loss, gradient, curvatures);
             var values = rows.Values.Slice(first * rows.Features, curvatures.Length * rows.Features);
             OuterProducts.AddRows(values, curvatures, hessian);
         }
@@ -119,15 +119,15 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     }
 
     // Adds some rows to the loss and the gradient, and writes their curvatures. Returns the new loss.
-    private double AddSlopes(
+    private double AccumulateGradient(
         PatientTable rows, int first, double[] point, double loss, double[] gradient, Span<double> curvatures)
     {
         for (var i = 0; i < curvatures.Length; i++)
         {
-            var own = Evaluate(rows, first + i, point);
-            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), own.Residual, gradient, gradient);
-            curvatures[i] = own.Curvature;
-            loss += own.Loss;
+            var rowLoss = Evaluate(rows, first + i, point);
+            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), rowLoss.Residual, gradient, gradient);
+            curvatures[i] = rowLoss.Curvature;
+            loss += rowLoss.Loss;
         }
         return loss;
     }

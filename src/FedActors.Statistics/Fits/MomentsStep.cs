@@ -25,8 +25,8 @@ public sealed record ColumnMoments(double[] Centres, double[] Scales, double Mea
     public int[] OfHospitals { get; init; } = [];
 }
 
-/// <summary>The first sum of a fit. Without centred columns, rounding would make year² look like a multiple of year.
-/// </summary>
+/// <summary>The first secure sum of a fit, which gives the mean and scale of each column. Without centring, rounding
+/// errors would make year² look like a multiple of year.</summary>
 internal sealed class MomentsStep(FitMethod method) : IFitStep
 {
     private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4, OffsetSumAt = 5;
@@ -36,19 +36,19 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
     // Each column, and then the outcome, has a sum and a sum of squares.
     private const int ColumnsAt = 7;
 
-    // A smaller share of the mean square is a rounding error.
+    // A variance below this fraction of the mean square is a rounding error.
     private const double MinVariance = 1e-15;
 
     // The same for a column that has one value at each hospital.
     private const double MinDifference = 1e-10;
 
-    public int Length => OthersAt + (KeepsIndicators ? method.Columns : 0);
+    public int Length => NonBinaryAt + (KeepsIndicators ? method.Columns : 0);
 
     // For each column: the hospitals within which it varies.
     private int VaryingAt => ColumnsAt + 2 * (method.Columns + 1);
 
     // For each column: the rows with another value than 0 and 1.
-    private int OthersAt => VaryingAt + method.Columns;
+    private int NonBinaryAt => VaryingAt + method.Columns;
 
     // A penalty depends on the scales. It takes standardised numbers, and columns of 0 and 1 as they are.
     private bool KeepsIndicators => method is { L2: > 0, Scaled: null };
@@ -66,14 +66,14 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             sums[WeightAt] += weight;
             sums[OffsetsAt] += offset == 0 ? 0 : 1;
             sums[OffsetSumAt] += offset;
-            var share = method.Likelihood.ShareNullModel(outcome, offset);
-            sums[ObservedAt] += weight * share.Observed;
-            sums[ExposureAt] += weight * share.Exposure;
-            AddPowers(rows.Row(row)[..method.Columns], sums.AsSpan(ColumnsAt));
-            AddPowers([outcome], sums.AsSpan(ColumnsAt + 2 * method.Columns));
+            var nullModelTerm = method.Likelihood.ShareNullModel(outcome, offset);
+            sums[ObservedAt] += weight * nullModelTerm.Observed;
+            sums[ExposureAt] += weight * nullModelTerm.Exposure;
+            AddValuesAndSquares(rows.Row(row)[..method.Columns], sums.AsSpan(ColumnsAt));
+            AddValuesAndSquares([outcome], sums.AsSpan(ColumnsAt + 2 * method.Columns));
             MarkVarying(rows.Row(0), rows.Row(row), sums.AsSpan(VaryingAt));
             if (KeepsIndicators)
-                CountOthers(rows.Row(row), sums.AsSpan(OthersAt));
+                CountNonBinary(rows.Row(row), sums.AsSpan(NonBinaryAt));
         }
         return sums;
     }
@@ -86,32 +86,32 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             throw Minimiser.RefuseScale("small");
         var rows = totals[RowsAt];
         var means = new double[method.Columns + 1];
-        var squares = new double[means.Length];
+        var meanSquares = new double[means.Length];
         for (var k = 0; k < means.Length; k++)
         {
             means[k] = totals[ColumnsAt + 2 * k] / rows;
-            squares[k] = totals[ColumnsAt + 2 * k + 1] / rows;
+            meanSquares[k] = totals[ColumnsAt + 2 * k + 1] / rows;
         }
         if (!method.Likelihood.CanFit(means[^1]))
             throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
                 "No patient has the outcome, or all patients have it.", "job", "Check the outcome and job.where."));
-        var (centres, scales) = method.Scaled ?? ChooseScales(means, squares, totals[OthersAt..]);
+        var (centres, scales) = method.Scaled ?? ChooseScales(means, meanSquares, totals[NonBinaryAt..]);
         var moments = new ColumnMoments(
             centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
         {
             HasOffsets = totals[OffsetsAt] > 0,
             MeanOffset = totals[OffsetSumAt] / rows,
             OutcomeMean = means[^1],
-            OutcomeDeviation = ChooseScale(means[^1], squares[^1]),
+            OutcomeDeviation = ChooseScale(means[^1], meanSquares[^1]),
             Hospitals = (int)totals[HospitalsAt],
             OfHospitals = [.. Enumerable.Range(0, method.Columns).Where(k =>
-                totals[VaryingAt + k] == 0 && squares[k] - means[k] * means[k] > MinDifference * squares[k])],
+                totals[VaryingAt + k] == 0 && meanSquares[k] - means[k] * means[k] > MinDifference * meanSquares[k])],
         };
-        return new Fit(
-            FitStage.Search) { Moments = moments, Search = MinimiserState.Begin(method.Likelihood.Begin(moments)) };
+        var start = MinimiserState.Begin(method.Likelihood.Begin(moments));
+        return new Fit(FitStage.Search) { Moments = moments, Search = start };
     }
 
-    private static void AddPowers(ReadOnlySpan<double> values, Span<double> sums)
+    private static void AddValuesAndSquares(ReadOnlySpan<double> values, Span<double> sums)
     {
         for (var k = 0; k < values.Length; k++)
         {
@@ -129,7 +129,7 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
         }
     }
 
-    private static void CountOthers(ReadOnlySpan<double> values, Span<double> counts)
+    private static void CountNonBinary(ReadOnlySpan<double> values, Span<double> counts)
     {
         for (var k = 0; k < values.Length; k++)
         {
@@ -138,15 +138,15 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
         }
     }
 
-    private ColumnScales ChooseScales(double[] means, double[] squares, double[] others)
+    private ColumnScales ChooseScales(double[] means, double[] meanSquares, double[] nonBinaryCounts)
     {
         var centres = new double[method.Columns];
         var scales = new double[method.Columns];
         for (var k = 0; k < method.Columns; k++)
         {
-            var isIndicator = KeepsIndicators && others[k] == 0;
+            var isIndicator = KeepsIndicators && nonBinaryCounts[k] == 0;
             centres[k] = IsCentred(k) ? means[k] : 0;
-            scales[k] = isIndicator ? 1 : ChooseScale(centres[k], squares[k]);
+            scales[k] = isIndicator ? 1 : ChooseScale(centres[k], meanSquares[k]);
         }
         return new ColumnScales(centres, scales);
     }

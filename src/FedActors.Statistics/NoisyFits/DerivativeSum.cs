@@ -25,16 +25,17 @@ internal sealed record RowClipNorms(double Score, double Information, double Mea
     // As a multiple of the needed limit.
     private const double AmpleHeadroom = 5;
 
-    /// <summary>A limit of at least <paramref name="needed"/>. It grows to <paramref name="cheap"/>, whose noise does
-    /// little harm. Far beyond the need it grows more slowly, so that a larger epsilon also lowers the noise.</summary>
-    public static double Widen(double needed, double cheap) =>
-        Math.Max(needed, Math.Min(cheap, Math.Sqrt(AmpleHeadroom * needed * cheap)));
+    /// <summary>A limit of at least <paramref name="needed"/>. It grows to <paramref name="affordable"/>, whose noise
+    /// does little harm. Far beyond the need it grows more slowly, so that a larger epsilon also lowers the
+    /// noise.</summary>
+    public static double Widen(double needed, double affordable) =>
+        Math.Max(needed, Math.Min(affordable, Math.Sqrt(AmpleHeadroom * needed * affordable)));
 
     /// <summary>The limit of the information.</summary>
     /// <param name="noise">The standard deviation of each number of the sum.</param>
-    /// <param name="harmless">The share of the information that its noise may have.</param>
-    public static double ChooseHeadroom(int size, double patients, double noise, double harmless) =>
-        Widen(DefaultHeadroom * size, harmless * patients / (noise * Math.Sqrt(2 * size)));
+    /// <param name="maxNoiseFraction">The share of the information that its noise may have.</param>
+    public static double ChooseHeadroom(int size, double patients, double noise, double maxNoiseFraction) =>
+        Widen(DefaultHeadroom * size, maxNoiseFraction * patients / (noise * Math.Sqrt(2 * size)));
 }
 
 /// <summary>The squared length that a row's score and meat take at their limits. Together they stay below 1.</summary>
@@ -44,7 +45,7 @@ internal sealed record SumShares(double Score, double Meat);
 /// <param name="Noise">The standard deviation of each number on the diagonal.</param>
 internal sealed record NoisyMatrix(SymmetricMatrix Value, double Noise)
 {
-    /// <summary>The usual largest eigenvalue of the noise.</summary>
+    /// <summary>The typical largest eigenvalue of the noise matrix.</summary>
     public double Edge => Noise * Math.Sqrt(2 * Value.Size);
 }
 
@@ -53,6 +54,8 @@ internal sealed record NoisyMatrix(SymmetricMatrix Value, double Noise)
 /// <param name="Meat">Has no rows if the sum has no meat.</param>
 internal sealed record NoisyDerivatives(double[] Score, double ScoreNoise, NoisyMatrix Information, NoisyMatrix Meat);
 
+/// <summary>Encodes each row's clipped score, information and sandwich meat in one vector of norm at most 1, and
+/// decodes the noisy totals.</summary>
 internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares shares)
 {
     // An element off the diagonal stands for two. So a triangle's length is the norm of its matrix.
@@ -60,19 +63,19 @@ internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares sha
 
     private readonly int _size = size;
     private readonly RowClipNorms _limits = limits;
-    private readonly double _ofScore = Math.Sqrt(shares.Score) / limits.Score;
-    private readonly double _ofInformation = 1 / limits.Information;
-    private readonly double _ofMeat = shares.Meat > 0 ? Math.Sqrt(shares.Meat) / limits.Meat : 0;
+    private readonly double _scoreScale = Math.Sqrt(shares.Score) / limits.Score;
+    private readonly double _informationScale = 1 / limits.Information;
+    private readonly double _meatScale = shares.Meat > 0 ? Math.Sqrt(shares.Meat) / limits.Meat : 0;
 
     /// <summary>Whether the score gets the weight of the information. That moves the target, but a step of Newton's
     /// method then does not overshoot because the information was cut.</summary>
     public bool HasOneWeight { get; init; }
 
-    public int Length => _size + Triangle + (HasMeat ? Triangle : 0);
+    public int Length => _size + TriangleLength + (HasMeat ? TriangleLength : 0);
 
-    private int Triangle => _size * (_size + 1) / 2;
+    private int TriangleLength => _size * (_size + 1) / 2;
 
-    private bool HasMeat => _ofMeat > 0;
+    private bool HasMeat => _meatScale > 0;
 
     /// <summary>The query at the point and in the coordinates that the state has reached.</summary>
     public IPatientQuery CreateQuery(INoisyFamily family, AnalysisState state) =>
@@ -81,14 +84,16 @@ internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares sha
 
     public NoisyDerivatives Read(DecryptedSum sum)
     {
-        double[] score = [.. sum.Totals[.._size].Select(total => total / _ofScore)];
-        var information = ReadTriangle(sum, _size, _ofInformation);
-        var meat = HasMeat ? ReadTriangle(sum, _size + Triangle, _ofMeat) : new(new SymmetricMatrix([]), Noise: 0);
-        return new NoisyDerivatives(score, sum.Noise / _ofScore, information, meat);
+        double[] score = [.. sum.Totals[.._size].Select(total => total / _scoreScale)];
+        var information = ReadTriangle(sum, _size, _informationScale);
+        var meat = HasMeat
+            ? ReadTriangle(sum, _size + TriangleLength, _meatScale)
+            : new(new SymmetricMatrix([]), Noise: 0);
+        return new NoisyDerivatives(score, sum.Noise / _scoreScale, information, meat);
     }
 
     // The largest weight, up to 1, that keeps a norm within its limit.
-    private static double Clip(double norm, double limit) => norm <= limit ? 1 : limit / norm;
+    private static double GetClipFactor(double norm, double limit) => norm <= limit ? 1 : limit / norm;
 
     private static void AddOuterProduct(ReadOnlySpan<double> direction, double factor, Span<double> triangle)
     {
@@ -112,21 +117,21 @@ internal sealed class DerivativeSum(int size, RowClipNorms limits, SumShares sha
     private void Add(RowDerivatives row, double weight, Span<double> vector)
     {
         var square = row.Length * row.Length;
-        var scoreWeight = Clip(row.Length, _limits.Score);
-        var meatWeight = Clip(square, _limits.Meat);
-        var scoreLength = _ofScore * scoreWeight * row.Length;
-        var meatLength = _ofMeat * meatWeight * square;
-        var leftLength = Math.Sqrt(1 - scoreLength * scoreLength - meatLength * meatLength);
-        var informationWeight = Math.Min(scoreWeight, Clip(_ofInformation * row.Trace, leftLength));
+        var scoreWeight = GetClipFactor(row.Length, _limits.Score);
+        var meatWeight = GetClipFactor(square, _limits.Meat);
+        var scoreLength = _scoreScale * scoreWeight * row.Length;
+        var meatLength = _meatScale * meatWeight * square;
+        var remainingNorm = Math.Sqrt(1 - scoreLength * scoreLength - meatLength * meatLength);
+        var informationWeight = Math.Min(scoreWeight, GetClipFactor(_informationScale * row.Trace, remainingNorm));
         if (HasOneWeight)
             scoreWeight = informationWeight;
 
-        TensorPrimitives.MultiplyAdd(row.Score, weight * _ofScore * scoreWeight, vector[.._size], vector[.._size]);
-        var ofVariance = weight * _ofInformation * informationWeight;
+        TensorPrimitives.MultiplyAdd(row.Score, weight * _scoreScale * scoreWeight, vector[.._size], vector[.._size]);
+        var varianceScale = weight * _informationScale * informationWeight;
         for (var k = 0; k < row.Variances.Length; k++)
-            AddOuterProduct(row.GetDirection(k), ofVariance * row.Variances[k], vector[_size..]);
+            AddOuterProduct(row.GetDirection(k), varianceScale * row.Variances[k], vector[_size..]);
         if (HasMeat)
-            AddOuterProduct(row.Score, weight * _ofMeat * meatWeight, vector[(_size + Triangle)..]);
+            AddOuterProduct(row.Score, weight * _meatScale * meatWeight, vector[(_size + TriangleLength)..]);
     }
 
     private sealed record Query(DerivativeSum Sum, ScoreFunction Function) : IPatientQuery

@@ -243,8 +243,8 @@ internal sealed class NoisyRegression
             return $"The noise hides all coefficients, because the fit could not adjust for "
                 + $"{TruncatedList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
                 + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
-        return $"The noise hides {TruncatedList.Quote([.. hiddenEstimates.Select(one => one.Name)])}. Such a term is rare, has few "
-            + $"events, or resembles another term. Join or remove rare values. {More}";
+        return $"The noise hides {TruncatedList.Quote([.. hiddenEstimates.Select(one => one.Name)])}. "
+            + $"Such a term is rare, has few events, or resembles another term. Join or remove rare values. {More}";
     }
 
     private IEnumerable<string> DescribeMethod()

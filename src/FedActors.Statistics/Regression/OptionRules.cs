@@ -11,7 +11,7 @@ namespace FedActors.Statistics.Regression;
 internal static class OptionRules
 {
     // In the order in which a job's faults are found.
-    private static readonly Option[] All =
+    private static readonly Option[] Options =
     [
         new("times", ModelOptions.Times, job => !job.Times.IsEmpty,
             "only family = cox or piecewise-exponential has times"),
@@ -54,9 +54,10 @@ internal static class OptionRules
     /// <exception cref="FaultException">FA-1008: a key does not suit the model, or another key.</exception>
     public static void Check(RegressionSettings job, FormulaModel model)
     {
-        var asked = Array.FindAll(All, option => option.IsAsked(job));
-        if (Array.Find(asked, option => !model.Spec.Allows(option.Needs)) is { } missing)
-            throw SettingFault.Forbid(missing.Key, missing.Reason ?? $"it does not work with {Name(job, model)}");
+        var requested = Array.FindAll(Options, option => option.IsAsked(job));
+        if (Array.Find(requested, option => !model.Spec.Allows(option.Needs)) is { } unsupported)
+            throw SettingFault.Forbid(
+                unsupported.Key, unsupported.Reason ?? $"it does not work with {DescribeModel(job, model)}");
         if (job.Mice is not null)
             Forbid(NotWithImputation, "mice");
         if (job.L2 > 0)
@@ -77,12 +78,12 @@ internal static class OptionRules
 
         void Forbid(string[] keys, string method)
         {
-            if (Array.Find(asked, option => keys.Contains(option.Key)) is { } found)
-                throw SettingFault.Forbid(found.Key, $"it does not work with {method}");
+            if (Array.Find(requested, option => keys.Contains(option.Key)) is { } conflict)
+                throw SettingFault.Forbid(conflict.Key, $"it does not work with {method}");
         }
     }
 
-    private static string Name(RegressionSettings job, FormulaModel model)
+    private static string DescribeModel(RegressionSettings job, FormulaModel model)
     {
         if (model.Formula.HasRandomIntercept)
             return Formula.RandomIntercept;

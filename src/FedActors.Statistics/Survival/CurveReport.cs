@@ -183,7 +183,8 @@ internal sealed class CurveReport
         if (names.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {Minimum} patients has no curve and "
-            + $"no median: {TruncatedList.Quote(names)}. The log-rank test includes its patients. {SmallCounts.Remedies}",
+            + $"no median: {TruncatedList.Quote(names)}. The log-rank test includes its patients. "
+            + SmallCounts.Remedies,
             _survival.ListTerms());
     }
 

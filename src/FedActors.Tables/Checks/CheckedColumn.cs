@@ -12,36 +12,36 @@ internal sealed class CheckedColumn
     /// <summary>The sums of fewer patients could reveal them, and chance would explain most differences.</summary>
     public const int EnoughPatients = 50;
 
-    // Of the others' share of values, a hospital has at most this part if its column is nearly empty.
-    private const double NearlyEmpty = 0.2;
+    // A column counts as nearly empty if its completeness is below this fraction of the other hospitals'.
+    private const double NearlyEmptyRatio = 0.2;
 
-    private readonly WatchedCounts _all;
+    private readonly WatchedCounts _totals;
     private readonly Expression _expression;
 
     /// <param name="all">The counts of all hospitals.</param>
-    public CheckedColumn(WatchedCounts all, SmallCounts small)
+    public CheckedColumn(WatchedCounts all, SmallCounts smallCounts)
     {
-        _all = all;
+        _totals = all;
         var (input, _, others, levels) = all.Used;
         var type = all.Used.IsCategory ? ColumnType.Category : ColumnType.Number;
         _expression = Expression.Read(new DeclaredColumn(Name, type) { Values = input.Values });
-        var isOpen = all.Used.Known >= Math.Max(EnoughPatients, small.Minimum);
-        // The sums of the large groups would tell those of a small one.
-        isOpen &= !levels.Any(count => small.IsSmall(count)) && !small.IsSmall(others);
-        LacksMoments = !isOpen;
+        var allowsMoments = all.Used.Known >= Math.Max(EnoughPatients, smallCounts.Minimum);
+        // The sums of the large groups would reveal those of a small one.
+        allowsMoments &= !levels.Any(count => smallCounts.IsSmall(count)) && !smallCounts.IsSmall(others);
+        LacksMoments = !allowsMoments;
         if (all.Used.IsCategory)
         {
-            // Of two values, the second says all.
-            var large = Enumerable.Range(0, levels.Length).Skip(levels.Length == 2 ? 1 : 0)
-                .Where(level => Math.Min(levels[level], all.Used.Known - levels[level]) >= small.Minimum);
-            Features = isOpen ? [.. large.Select(Indicate)] : [];
+            // With two levels, the indicator of the second is enough.
+            var largeLevels = Enumerable.Range(0, levels.Length).Skip(levels.Length == 2 ? 1 : 0)
+                .Where(level => Math.Min(levels[level], all.Used.Known - levels[level]) >= smallCounts.Minimum);
+            Features = allowsMoments ? [.. largeLevels.Select(CreateIndicator)] : [];
             return;
         }
-        HasProfile = isOpen && others > 0;
-        Features = isOpen ? [_expression] : [];
+        HasProfile = allowsMoments && others > 0;
+        Features = allowsMoments ? [_expression] : [];
     }
 
-    public string Name => _all.Name;
+    public string Name => _totals.Name;
 
     /// <summary>The numbers whose relation to the outcome is compared: the column, or an indicator for each value.
     /// </summary>
@@ -66,32 +66,34 @@ internal sealed class CheckedColumn
         return new LocalColumn(profile, min, max);
     }
 
-    /// <summary>The answer of each test, the most telling one first. A test that finds nothing gives null.</summary>
-    /// <param name="own">This hospital's counts of the column.</param>
+    /// <summary>The result of each test, the most specific first. A test that finds nothing gives null.</summary>
+    /// <param name="local">This hospital's counts of the column.</param>
     /// <param name="others">The total of <see cref="Profile"/>, without this hospital's part.</param>
-    public IEnumerable<DataFinding?> Compare(LocalData data, WatchedCounts own, LocalColumn values, double[] others)
+    public IEnumerable<DataFinding?> Compare(LocalData data, WatchedCounts local, LocalColumn values, double[] others)
     {
-        var given = new Proportion(own.Given, data.Counts.Candidates);
-        var givenByOthers = new Proportion(_all.Given, data.Totals.Candidates).Without(given);
-        if (IsEmpty(given, givenByOthers, data.Chance))
+        var localCompleteness = new Proportion(local.Given, data.Counts.Candidates);
+        var otherCompleteness = new Proportion(_totals.Given, data.Totals.Candidates).Without(localCompleteness);
+        if (IsEmpty(localCompleteness, otherCompleteness, data.Chance))
             yield return new DataFinding(DataDiscrepancy.Empty,
-                $"{given} of the patients here have a value, and {givenByOthers} at the other hospitals.");
-        if (_all.Used.Others == 0)
+                $"{localCompleteness} of the patients here have a value, "
+                + $"and {otherCompleteness} at the other hospitals.");
+        if (_totals.Used.Others == 0)
         {
-            yield return new LevelShares(own.Used, _all.Used).Compare(data.Chance);
+            yield return new LevelShares(local.Used, _totals.Used).Compare(data.Chance);
             yield break;
         }
         foreach (var finding in values.Profile?.Compare(NumberProfile.Read(others), data.Chance) ?? [])
             yield return finding;
-        yield return LevelShares.CompareDefaults(own.Used, _all.Used, data.Chance);
+        yield return LevelShares.CompareDefaults(local.Used, _totals.Used, data.Chance);
         // This test needs no sum, so it also runs for a column with a small group.
         yield return FindOutliers(values, data.Sample.Read(_expression));
     }
 
-    private static bool IsEmpty(Proportion own, Proportion others, SignificanceLevel chance) => own.Total > 0
-        && (chance.IsAbsent(own, others) || chance.BoundAbove(own) < NearlyEmpty * chance.BoundBelow(others));
+    private static bool IsEmpty(Proportion local, Proportion others, SignificanceLevel significance) => local.Total > 0
+        && (significance.IsAbsent(local, others)
+            || significance.BoundAbove(local) < NearlyEmptyRatio * significance.BoundBelow(others));
 
-    private Expression Indicate(int level) => _expression.Test(value => value == level);
+    private Expression CreateIndicator(int level) => _expression.Test(value => value == level);
 
     private static DataFinding? FindOutliers(LocalColumn all, double[] sample)
     {

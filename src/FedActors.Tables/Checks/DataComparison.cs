@@ -234,7 +234,8 @@ internal sealed class DataComparison
             + "changed no number.";
         if (_columns.Where(column => column.LacksMoments).Select(column => column.Name)
             .ToList() is [_, ..] skippedColumns)
-            yield return $"The checks of units and of the relation to an outcome did not run for {Quote(skippedColumns)}. "
+            yield return "The checks of units and of the relation to an outcome did not run for "
+                + $"{Quote(skippedColumns)}. "
                 + $"They need {CheckedColumn.EnoughPatients} patients with a value, and no small group.";
         if (_relations.LacksOutcome)
             yield return "The check of the columns' relation to the outcome did not run. It needs an outcome with at "

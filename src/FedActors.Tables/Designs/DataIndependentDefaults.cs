@@ -68,7 +68,7 @@ public static class DataIndependentDefaults
         return Math.Max(1, terms.Sum(columns => columns.First().IsIndicator ? 1 : Reach * Reach * columns.Count()));
     }
 
-    /// <summary>The smallest clipping norm, rounded up to a tenth, that leaves every single row's gradient
+    /// <summary>A clipping norm, rounded up to a tenth, that leaves every single row's gradient
     /// unchanged.</summary>
     public static double ChooseClip(ModelDesign scaled)
     {

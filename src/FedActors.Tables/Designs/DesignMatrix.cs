@@ -23,11 +23,12 @@ public sealed class DesignMatrix
         _categories = design.Categories.ToLookup(category => category.Name);
     }
 
-    /// <summary>The terms that the job has asked for, without those that it has lost.</summary>
+    /// <summary>The terms that the job requests, without those dropped because of small groups.</summary>
     public Formula Asked =>
         field ??= _design.Bind(JobVariables.Declare(_design.Variables, new DataDictionary(_design.Columns)));
 
-    /// <summary>With the markers of missing values. An offset is a last term here, whose weight is 1.</summary>
+    /// <summary>The requested terms plus the missing-value indicators. Each offset becomes a final term with the fixed
+    /// weight 1.</summary>
     public Formula Formula => field ??= AddTerms();
 
     /// <summary>Has one column for each feature. A model has its own bias, so there is no intercept.</summary>
@@ -36,14 +37,14 @@ public sealed class DesignMatrix
     /// <summary>Whether the only feature is 0 for every patient.</summary>
     public bool HasNoTerms => Formula.Variables.Contains(Placeholder);
 
-    /// <summary>The variables whose missing values are replaced by their feature's fill.</summary>
+    /// <summary>The numeric variables whose missing values are imputed.</summary>
     public List<Variable> Filled =>
         field ??= [.. Asked.Variables.Where(variable => _design.FillsMissing && !variable.HasLevels)];
 
     /// <summary>The rows for which the model has a prediction.</summary>
-    public Selection Predictable => field ??= NeedDeclaredValues(NeedTerms(new Selection()));
+    public Selection Predictable => field ??= RequireDeclaredValues(RequireTerms(new Selection()));
 
-    /// <summary>The rows that train or test the model.</summary>
+    /// <summary>The rows that train or evaluate the model.</summary>
     public Selection Usable => field ??= SelectRows(_design.Target.SelectRows(new Selection()));
 
     /// <summary>Those of <see cref="Usable"/> whose target a model can learn.</summary>
@@ -55,7 +56,7 @@ public sealed class DesignMatrix
     /// <summary>Whether a further term marks the missing values of an input.</summary>
     public bool IsMarked(Variable input) => _design.Marked.Contains(input.Name);
 
-    /// <summary>The places of a category's levels in the model, with the reference first.</summary>
+    /// <summary>The indices of a category's levels in the model, with the reference first.</summary>
     public ImmutableArray<int> ListLevels(Variable variable)
     {
         ParsingBudget.Check();
@@ -77,18 +78,18 @@ public sealed class DesignMatrix
         bool IsKnown(double value) => variable.HasLevels ? levels.Contains(value) : !double.IsNaN(value);
     }
 
-    /// <summary>Adds the rules of the terms for the rows that train or test the model.</summary>
+    /// <summary>Adds the rules of the terms for the rows that train or evaluate the model.</summary>
     public Selection SelectRows(Selection selection)
     {
         foreach (var category in _design.Categories.Where(category => !category.Small.IsEmpty))
         {
-            if (Asked.Variables.FirstOrDefault(variable => variable.Name == category.Name) is { } found)
-                selection.LeaveOutLevels(found.Value, category.Small);
+            if (Asked.Variables.FirstOrDefault(variable => variable.Name == category.Name) is { } categoryVariable)
+                selection.LeaveOutLevels(categoryVariable.Value, category.Small);
         }
         foreach (var column in _design.Files)
             selection.Keep(
                 $"the file in '{column}' is missing or unreadable", TargetRows.HasValue(column), warns: true);
-        return NeedTerms(selection);
+        return RequireTerms(selection);
     }
 
     /// <summary>The rows of a model: the design matrix, filled and scaled.</summary>
@@ -98,11 +99,11 @@ public sealed class DesignMatrix
         var features = _design.Features;
         if (!features.IsEmpty)
             Design.Write(records, values, finish: Scale);
-        var shares = features.Index().Where(one => one.Item.Share is not null);
+        var binaryFeatures = features.Index().Where(one => one.Item.Share is not null);
         var patients = records.HasSeveralRows ? records.Patients : null;
         return new PatientTable([.. features.Select(feature => feature.Name)], outcomes, values, patients)
         {
-            Shares = [.. shares.Select(one => (one.Index, one.Item.Share!.Value))],
+            Shares = [.. binaryFeatures.Select(one => (one.Index, one.Item.Share!.Value))],
             OutcomeShare = _design.Target.Share,
         };
 
@@ -113,7 +114,7 @@ public sealed class DesignMatrix
         }
     }
 
-    private Selection NeedTerms(Selection selection)
+    private Selection RequireTerms(Selection selection)
     {
         if (_design.FillsMissing)
             return selection;
@@ -125,7 +126,7 @@ public sealed class DesignMatrix
     }
 
     // No dictionary has checked new patients. A comparison would be false for a word in another spelling.
-    private Selection NeedDeclaredValues(Selection selection)
+    private Selection RequireDeclaredValues(Selection selection)
     {
         var categories = _design.Columns.Where(column => column.Type == ColumnType.Category);
         foreach (var column in categories.ExceptBy(_design.Inputs, column => column.Name))

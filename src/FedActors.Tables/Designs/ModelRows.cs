@@ -18,13 +18,13 @@ public static class ModelRows
         bool onlyLearnable = false)
     {
         var selection = onlyLearnable ? design.Matrix.Learnable : design.Matrix.Usable;
-        var kept = selection.Keep(records);
-        if (leftOut is null || kept.Count == records.Count)
-            return kept;
+        var usableRecords = selection.Keep(records);
+        if (leftOut is null || usableRecords.Count == records.Count)
+            return usableRecords;
 
         foreach (var (reason, patients) in selection.CountLeftOut(records))
-            leftOut[reason] = leftOut.TryGetValue(reason, out var before) ? before + patients : patients;
-        return kept;
+            leftOut[reason] = leftOut.TryGetValue(reason, out var earlierCount) ? earlierCount + patients : patients;
+        return usableRecords;
     }
 
     /// <summary>The inputs and outcomes of all records.</summary>
@@ -40,13 +40,13 @@ public static class ModelRows
     public static PatientTable[] Tabulate(this ModelDesign design, IReadOnlyList<PatientRecords> records, string where)
     {
         var width = design.Features.Length;
-        ArraySegment<double> free = new double[records.Sum(one => (long)one.Rows.Length) * width];
+        ArraySegment<double> remaining = new double[records.Sum(one => (long)one.Rows.Length) * width];
         var tables = new PatientTable[records.Count];
         foreach (var (k, one) in records.Index())
         {
             var length = one.Rows.Length * width;
-            tables[k] = design.Matrix.Tabulate(one, design.Target.ReadOutcomes(one, where), free[..length]);
-            free = free[length..];
+            tables[k] = design.Matrix.Tabulate(one, design.Target.ReadOutcomes(one, where), remaining[..length]);
+            remaining = remaining[length..];
         }
         return tables;
     }

@@ -21,13 +21,13 @@ public static partial class JobVariables
     private const string Example =
         "Write a term of a formula, such as age >= 80, log(crp + 1) or cut(age, c(0, 60, 120)).";
 
-    private static readonly ConditionalWeakTable<JobSettings, DataDictionary> Known = [];
+    private static readonly ConditionalWeakTable<JobSettings, DataDictionary> DictionaryCache = [];
 
     extension(JobContext job)
     {
         /// <summary>The job's dictionary, the column <c>hospital</c> if the job reads it, and its variables.</summary>
         /// <exception cref="FaultException">A variable has a fault.</exception>
-        public DataDictionary Columns => Known.GetValue(
+        public DataDictionary Columns => DictionaryCache.GetValue(
             job.Settings, settings => Declare(settings.Variables, job.DeclareColumns()));
     }
 
@@ -42,7 +42,8 @@ public static partial class JobVariables
 
     /// <summary>These columns, and those that the variables among them read.</summary>
     public static IEnumerable<string> AddSources(this DataDictionary dictionary, IEnumerable<string> columns) => columns
-        .SelectMany(name => dictionary.Find(name) is DerivedColumn own ? own.Value.Columns.Insert(0, name) : [name])
+        .SelectMany(
+            name => dictionary.Find(name) is DerivedColumn derived ? derived.Value.Columns.Insert(0, name) : [name])
         .Distinct(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The table with a column for each variable that the job lists as an input or a target.</summary>
@@ -52,8 +53,9 @@ public static partial class JobVariables
         var listed = job.Limits.Variables.Select(job.Job.Columns.Find).OfType<DerivedColumn>().ToList();
         if (TableRules.FindMissing([.. listed.SelectMany(variable => variable.Value.Columns)], table) is { } missing)
             throw new FaultException(missing with { Where = $"job.{Key}" });
-        var others = table.Columns.RemoveAll(column => listed.Exists(own => own.Definition.HasName(column.Name)));
-        return table with { Columns = [.. others, .. listed.Select(variable => variable.Compute(table))] };
+        var otherColumns =
+            table.Columns.RemoveAll(column => listed.Exists(derived => derived.Definition.HasName(column.Name)));
+        return table with { Columns = [.. otherColumns, .. listed.Select(variable => variable.Compute(table))] };
     }
 
     /// <summary>Puts the definitions into the result.</summary>
@@ -63,9 +65,9 @@ public static partial class JobVariables
             return result;
         var variables = job.Settings.Variables.Select(one => one with { Is = ExpressionText.Normalise(one.Is) })
             .ToList();
-        var named = variables.Where(one => one.Name != one.Is).Select(one => $"{one.Name} = {one.Is}").ToList();
-        if (named.Count > 0)
-            result = result.Explain($"We derived these variables: {string.Join("; ", named)}.");
+        var definitions = variables.Where(one => one.Name != one.Is).Select(one => $"{one.Name} = {one.Is}").ToList();
+        if (definitions.Count > 0)
+            result = result.Explain($"We derived these variables: {string.Join("; ", definitions)}.");
         var sources = job.Columns.Entries.OfType<DerivedColumn>().SelectMany(variable => variable.Value.Columns);
         var declared = sources.Distinct().Select(name => job.Columns.Find(name)! with { Name = name });
         return result.With(Key, new StoredVariables(job.Settings.Variables, [.. declared]).ToJson());
@@ -93,9 +95,9 @@ public static partial class JobVariables
     {
         var name = variable.Name;
         // A name such as I(age > 20) must not stand for another expression.
-        var isHonest = Words().IsMatch(name) || name == variable.Is;
+        var isUnambiguous = PlainNamePattern().IsMatch(name) || name == variable.Is;
         var isReserved = name.AsSpan().ContainsAny("*`") || name == "NA" || variable.HasName("Inf");
-        if (name.Length is 0 or > StudyRules.MaxColumnLength || isReserved || !isHonest)
+        if (name.Length is 0 or > StudyRules.MaxColumnLength || isReserved || !isUnambiguous)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, key, "No variable can have this name.",
                 "Define it in the section variables, with a short name: a letter, and then letters, digits and '_'.");
         if (DataDictionary.IsReserved(name) || dictionary.Find(name) is not null)
@@ -103,6 +105,7 @@ public static partial class JobVariables
                 UntrustedText.Safe($"'{name}' is already the name of a column or a variable."), "Choose another name.");
     }
 
+    // Matches names such as bmi, age_group and "old age", but no expressions.
     [GeneratedRegex(@"^[\p{L}_][\w.]*([ -][\w.]+)*\z")]
-    private static partial Regex Words();
+    private static partial Regex PlainNamePattern();
 }

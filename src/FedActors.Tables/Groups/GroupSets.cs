@@ -11,7 +11,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Tables.Groups;
 
 /// <summary>A group that has rows.</summary>
-/// <param name="Cell">Its place among the groups of its <see cref="Grouping"/>.</param>
+/// <param name="Cell">Its index among the groups of its <see cref="Grouping"/>.</param>
 /// <param name="Rows">One bit for each row of a part.</param>
 internal sealed record GroupSet(int Cell, ulong[] Rows);
 
@@ -25,24 +25,24 @@ internal sealed class GroupSets
     private readonly ArraySegment<int> _rows;
     private readonly Dictionary<Variable, List<GroupSet>> _classes = [];
     private readonly Dictionary<Variable, ValueReader> _readers;
-    private readonly ulong[] _all;
+    private readonly ulong[] _allRows;
 
     // The last row of each patient.
-    private readonly ulong[] _ends;
+    private readonly ulong[] _lastRowMask;
 
     private GroupSets(PatientRecords records, Range part, Dictionary<Variable, ValueReader> readers)
     {
         _table = records.Table;
         _rows = new ArraySegment<int>(records.RowsToCount)[part];
         _readers = readers;
-        _all = CreateSet();
-        _ends = CreateSet();
+        _allRows = CreateSet();
+        _lastRowMask = CreateSet();
         var patients = records.Patients.AsSpan(part);
         for (var i = 0; i < patients.Length; i++)
         {
-            Add(_all, i);
+            SetBit(_allRows, i);
             if (i + 1 == patients.Length || patients[i + 1] != patients[i])
-                Add(_ends, i);
+                SetBit(_lastRowMask, i);
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class GroupSets
     /// <summary>The groups that have rows here, by their cell. A row with a missing value is in no group.</summary>
     public List<GroupSet> List(Grouping grouping)
     {
-        List<GroupSet> groups = [new GroupSet(Cell: 0, _all)];
+        List<GroupSet> groups = [new GroupSet(Cell: 0, _allRows)];
         foreach (var variable in grouping.Variables)
             groups = Split(groups, variable);
         return groups;
@@ -81,19 +81,19 @@ internal sealed class GroupSets
     {
         var count = 0;
         var carry = 0UL;
-        for (var k = 0; k < _ends.Length; k++)
+        for (var k = 0; k < _lastRowMask.Length; k++)
         {
             var rows = group.Rows[k];
-            var inner = ~_ends[k];
+            var nonLastRows = ~_lastRowMask[k];
             // The bit of an inner row overflows, and the carry runs on to the patient's last row.
-            var sum = unchecked((rows & inner) + inner + carry);
-            count += BitOperations.PopCount((sum | rows) & _ends[k]);
-            carry = (inner & (rows | ~sum)) >> (RowsInWord - 1);
+            var sum = unchecked((rows & nonLastRows) + nonLastRows + carry);
+            count += BitOperations.PopCount((sum | rows) & _lastRowMask[k]);
+            carry = (nonLastRows & (rows | ~sum)) >> (RowsInWord - 1);
         }
         return count;
     }
 
-    private static void Add(ulong[] set, int row) => set[row / RowsInWord] |= 1UL << row;
+    private static void SetBit(ulong[] set, int row) => set[row / RowsInWord] |= 1UL << row;
 
     private ulong[] CreateSet() => new ulong[(_rows.Count + RowsInWord - 1) / RowsInWord];
 
@@ -103,28 +103,28 @@ internal sealed class GroupSets
             _classes[variable] = classes = ReadClasses(variable);
         var width = Grouping.CountClasses(variable);
         var parts = new List<GroupSet>();
-        var shared = CreateSet();
+        var intersection = CreateSet();
         foreach (var group in groups)
         {
             foreach (var one in classes)
             {
-                if (!Intersect(group.Rows, one.Rows, shared))
+                if (!Intersect(group.Rows, one.Rows, intersection))
                     continue;
-                parts.Add(new GroupSet(group.Cell * width + one.Cell, shared));
-                shared = CreateSet();
+                parts.Add(new GroupSet(group.Cell * width + one.Cell, intersection));
+                intersection = CreateSet();
             }
         }
         return parts;
     }
 
     // Returns whether the two sets share a row.
-    private static bool Intersect(ulong[] one, ulong[] other, ulong[] shared)
+    private static bool Intersect(ulong[] one, ulong[] other, ulong[] intersection)
     {
         var any = 0UL;
-        for (var k = 0; k < shared.Length; k++)
+        for (var k = 0; k < intersection.Length; k++)
         {
-            shared[k] = one[k] & other[k];
-            any |= shared[k];
+            intersection[k] = one[k] & other[k];
+            any |= intersection[k];
         }
         return any != 0;
     }
@@ -135,7 +135,7 @@ internal sealed class GroupSets
             _readers[variable] = reader = variable.Value.Open(_table);
         var classes = new ulong[Grouping.CountClasses(variable)][];
         var isNumber = variable is { HasLevels: false, Spline: null };
-        var sides = isNumber ? Grouping.FindSides(variable) : ValueRange.YesOrNo;
+        var referenceValues = isNumber ? Grouping.FindSides(variable) : ValueRange.YesOrNo;
         Span<double> buffer = stackalloc double[ValueReader.RowsAtOnce];
         for (var first = 0; first < _rows.Count; first += buffer.Length)
         {
@@ -143,8 +143,8 @@ internal sealed class GroupSets
             reader.Read(_rows.AsSpan(first, values.Length), values);
             if (isNumber)
             {
-                AddOthers(values, sides.High, first, classes[ColumnSizes.No] ??= CreateSet());
-                AddOthers(values, sides.Low, first, classes[ColumnSizes.Yes] ??= CreateSet());
+                AddRowsDifferentFrom(values, referenceValues.High, first, classes[ColumnSizes.No] ??= CreateSet());
+                AddRowsDifferentFrom(values, referenceValues.Low, first, classes[ColumnSizes.Yes] ??= CreateSet());
             }
             else
             {
@@ -155,15 +155,15 @@ internal sealed class GroupSets
     }
 
     // Adds the rows that have another value than this one. The first row begins a word.
-    private static void AddOthers(ReadOnlySpan<double> values, double side, int first, ulong[] set)
+    private static void AddRowsDifferentFrom(ReadOnlySpan<double> values, double excludedValue, int first, ulong[] set)
     {
         for (var at = 0; at < values.Length; at += RowsInWord)
         {
-            var ofWord = values.Slice(at, Math.Min(RowsInWord, values.Length - at));
+            var wordValues = values.Slice(at, Math.Min(RowsInWord, values.Length - at));
             var word = 0UL;
             // Without a branch, because no processor can predict these values. A missing value fails both tests.
-            for (var i = 0; i < ofWord.Length; i++)
-                word |= ((ofWord[i] < side) | (ofWord[i] > side) ? 1UL : 0UL) << i;
+            for (var i = 0; i < wordValues.Length; i++)
+                word |= ((wordValues[i] < excludedValue) | (wordValues[i] > excludedValue) ? 1UL : 0UL) << i;
             set[(first + at) / RowsInWord] = word;
         }
     }
@@ -173,7 +173,7 @@ internal sealed class GroupSets
         for (var i = 0; i < values.Length; i++)
         {
             if (!double.IsNaN(values[i]))
-                Add(classes[Grouping.FindClass(variable, values[i])] ??= CreateSet(), first + i);
+                SetBit(classes[Grouping.FindClass(variable, values[i])] ??= CreateSet(), first + i);
         }
     }
 }

@@ -25,12 +25,12 @@ public static partial class ColumnChecks
     [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4}|\d\d[A-Z]{3}\d{4})([ T]\d.*)?$")]
     private static partial Regex WholeDate();
 
+    // Matches column names such as name, last_name, Vorname and cognome.
     [GeneratedRegex(
         """
         ^((first|last|middle|sur|fore|given|family|full|maiden|patient|pat|patienten|vor|nach|familien)[ _.-]*)?name$
         |^(nom|pr[eé]nom|apellidos?|cognome)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
-    // Matches column names such as name, last_name, Vorname and cognome.
     private static partial Regex NameOfPerson();
 
     // Matches column names such as case_id, Fall-Nr and recordId.
@@ -140,7 +140,8 @@ public static partial class ColumnChecks
         if (!column.HoldsDates)
             return "The dates are text. 'fedactors data describe' shows how to convert them.";
         if (DateKind(column) == "time")
-            return $"Compute a number in the query. This gives minutes: extract(epoch FROM {Sql.Name(column.Name)}) / 60.";
+            return "Compute a number in the query. This gives minutes: "
+                + $"extract(epoch FROM {Sql.Name(column.Name)}) / 60.";
         return $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
             + "In PostgreSQL, subtract two dates.";
     }

@@ -24,6 +24,7 @@ public static partial class HospitalChecks
 
     private const int MaxNumericCodes = 4;
 
+    // Matches column names such as subject, id, patient_id, Fallnummer and id_paciente.
     [GeneratedRegex("""
         ^(patient|subject|usubjid|participant|mrn|nhc|pid|ssn)$
         |^(id|nr)$
@@ -31,7 +32,6 @@ public static partial class HospitalChecks
          (id|nr|no|num|number|nummer|identifier)$
         |^id[ _.-]*(patient|pat|paciente|subject|person)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
-    // Matches column names such as subject, id, patient_id, Fallnummer and id_paciente.
     private static partial Regex PatientIdNamePattern();
 
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
@@ -56,8 +56,8 @@ public static partial class HospitalChecks
             return null;
         var parts = (uint)Math.Max(1, rows.Length / SampleSize);
         // A multiplicative hash samples values instead of rows, so that all rows with a sampled value stay together.
-        var groups =
-            rows.Where(row => !column.IsMissing(row) && GetValueKey(column, row) * 2654435761 % 1000003 % parts == 0)
+        var groups = rows
+            .Where(row => !column.IsMissing(row) && GetValueKey(column, row) * 2654435761 % 1000003 % parts == 0)
             .GroupBy(row => GetValueKey(column, row)).Select(group => group.ToArray()).ToList();
         var repeatedGroups = groups.FindAll(group => group.Length > 1);
         if (groups.Count < MinRows || repeatedGroups.Sum(group => group.Length) < MinRows)
@@ -66,8 +66,8 @@ public static partial class HospitalChecks
             && groups.Exists(group => !IsSame(other, group[0], groups[0][0]))).ToList();
         var agreeingColumns = others.Count(other => repeatedGroups.Count(group =>
             Array.TrueForAll(group, row => IsSame(other, row, group[0]))) > 0.95 * repeatedGroups.Count);
-        return agreeingColumns > 1 && agreeingColumns > 0.6 * others.Count
-            || agreeingColumns > 0 && IsPatientName(column.Name)
+        var mostColumnsAgree = agreeingColumns > 1 && agreeingColumns > 0.6 * others.Count;
+        return mostColumnsAgree || agreeingColumns > 0 && IsPatientName(column.Name)
             ? "seems to tell which rows are of one patient. Without this knowledge, a patient can train and test. "
                 + $"Write in the query: {Sql.Name(column.Name)} AS patient"
             : null;
@@ -95,23 +95,29 @@ public static partial class HospitalChecks
             .Where(one => one.Codes.Count > 0).ToList();
         var numericHospitals = codes.FindAll(one => one.Codes.All(code => !double.IsNaN(column.NumbersOfWords[code])));
         // A spreadsheet program turns 7.4 into 07. Apr, but leaves 45.2 alone.
-        var textHospitals =
-            codes.FindAll(one => one.Codes.Count(code => double.IsNaN(column.NumbersOfWords[code])) is var count
-            && (count == one.Codes.Count || count > MaxLevels));
+        var textHospitals = codes.FindAll(one => IsMostlyText(one.Codes));
         if (numericHospitals.Count > 0 && textHospitals.Count > 0)
-            return $"'{column.Name}' has numbers at {FormatNames(numericHospitals)}, and words at {FormatNames(textHospitals)}. {FormatRecodingAdvice(column)}";
+            return $"'{column.Name}' has numbers at {FormatNames(numericHospitals)}, "
+                + $"and words at {FormatNames(textHospitals)}. {FormatRecodingAdvice(column)}";
         if (column.Words.Length > MaxLevels)
             return null;
 
         var disjointHospitals = codes.FindAll(one =>
             !codes.Exists(other => other.Hospital != one.Hospital && other.Codes.Overlaps(one.Codes)));
         if (disjointHospitals.Count > 0 && codes.Count > 1)
-            return $"No other hospital has the values of '{column.Name}' at {FormatNames(disjointHospitals)}. {FormatRecodingAdvice(column)}";
+            return $"No other hospital has the values of '{column.Name}' at {FormatNames(disjointHospitals)}. "
+                + FormatRecodingAdvice(column);
         // For example W where all others write F.
         var deviatingHospitals = codes.FindAll(one => HasUniqueValue(one.Codes) && LacksCommonValue(one.Codes));
         return codes.Count < 3 || deviatingHospitals.Count == 0 ? null
-            : $"At {FormatNames(deviatingHospitals)}, '{column.Name}' has a value that no other hospital has, and lacks a value that "
-                + $"all others have. {FormatRecodingAdvice(column)}";
+            : $"At {FormatNames(deviatingHospitals)}, '{column.Name}' has a value that no other hospital has, "
+                + $"and lacks a value that all others have. {FormatRecodingAdvice(column)}";
+
+        bool IsMostlyText(HashSet<int> localCodes)
+        {
+            var nonNumeric = localCodes.Count(code => double.IsNaN(column.NumbersOfWords[code]));
+            return nonNumeric == localCodes.Count || nonNumeric > MaxLevels;
+        }
 
         bool HasUniqueValue(HashSet<int> localCodes) => localCodes.Any(code => CountHospitalsWith(code) == 1);
 

@@ -206,7 +206,8 @@ public sealed class SubgroupEvaluationStage : IAnalysis
         if (smallLevels.Count == 0)
             return planned.Add([.. largeLevels], [], note: null);
         var text = $"These levels of the subgroup '{variable.Name}' have fewer than "
-            + $"{minimum} tested patients, and no estimates: {TruncatedList.Quote(smallLevels)}. {SmallCounts.Remedies}";
+            + $"{minimum} tested patients, and no estimates: {TruncatedList.Quote(smallLevels)}. "
+            + SmallCounts.Remedies;
         return planned.Add([.. largeLevels], [.. smallLevels], new ChangeNote(text, [variable.Name]));
     }
 

@@ -5,8 +5,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation.Measures;
 
-/// <summary>A figure that judges a model. FedActors computes the metrics below from predictions. A job can declare
-/// further ones, which the script computes for each patient.</summary>
+/// <summary>A measure of a model's performance. FedActors computes the metrics below from predictions. A job can
+/// declare further ones, which the script computes for each patient.</summary>
 /// <param name="Name">As a job file writes it.</param>
 /// <param name="Minimum">No value is smaller.</param>
 /// <param name="Maximum">No value is larger.</param>
@@ -27,7 +27,7 @@ public sealed record Metric(
     public const double Widest = 1e12;
 
     // Results have these keys beside their metrics.
-    private static readonly ImmutableArray<string> Reserved =
+    private static readonly ImmutableArray<string> ReservedNames =
         ["auto", "brier", "events", "failed", "hospital", "hospitals", "metric", "missed", "n", "own"];
 
     /// <summary>Stands for the first metric of a job.</summary>
@@ -73,24 +73,25 @@ public sealed record Metric(
         _ => throw new ArgumentOutOfRangeException(nameof(outcome), outcome, "Unknown kind of outcome."),
     };
 
-    /// <summary>The threshold that suits a share of positive patients: the share itself, to two digits, so that people
+    /// <summary>The threshold that suits a prevalence: the prevalence itself, to two digits, so that people
     /// can remember it. At most 0.99. One half if no patient or every patient is positive.</summary>
-    public static double ChooseThreshold(double share) =>
-        share is > 0 and < 1 ? Math.Min(0.99, NumberText.Round(share, digits: 2)) : 0.5;
+    public static double ChooseThreshold(double prevalence) =>
+        prevalence is > 0 and < 1 ? Math.Min(0.99, NumberText.Round(prevalence, digits: 2)) : 0.5;
 
     /// <summary>Why a job cannot declare this metric; null if it can.</summary>
     public string? CheckDeclaration()
     {
-        if (!IsPlain(Name))
+        if (!IsValidName(Name))
             return "A metric's name has 1 to 32 small letters, digits, '-' or '_', and begins with a letter.";
-        if (Reserved.Contains(Name))
+        if (ReservedNames.Contains(Name))
             return $"Results use the name '{Name}' for something else.";
         var isRange = -Widest <= Minimum && Minimum < Maximum && Maximum <= Widest;
         return isRange ? null : $"The minimum of '{Name}' must be below its maximum.";
     }
 
-    private static bool IsPlain(string name) =>
+    private static bool IsValidName(string name) =>
         name.Length is >= 1 and <= 32
         && char.IsAsciiLetterLower(name[0])
-        && name.All(sign => char.IsAsciiLetterLower(sign) || char.IsAsciiDigit(sign) || sign is '-' or '_');
+        && name.All(
+            character => char.IsAsciiLetterLower(character) || char.IsAsciiDigit(character) || character is '-' or '_');
 }

@@ -17,7 +17,7 @@ public sealed class MetricSumsTests
         var hours = new Metric("hours", -24, 24, IsHigherBetter: true);
         var sums = MetricSums.AddValues(hours, [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0]);
 
-        var own = sums.Estimate(min: 1)!;
+        var own = sums.Estimate(minPatients: 1)!;
 
         Assert.That(
             new[] { own.Mean, own.Low, own.High }, Is.EqualTo(new[] { 0.75, -0.5297804, 2.0297804 }).Within(1e-7));
@@ -45,7 +45,7 @@ public sealed class MetricSumsTests
         var sums = MetricSums.AddValues(Dice, [0.5, double.NaN, 0.7]);
 
         Assert.That((sums.Tested, sums.Patients, sums.Estimate(2)!.Mean), Is.EqualTo((3L, 2L, 0.6)));
-        Assert.That(sums.Estimate(min: 3), Is.Null);
+        Assert.That(sums.Estimate(minPatients: 3), Is.Null);
     }
 
     [Test]
