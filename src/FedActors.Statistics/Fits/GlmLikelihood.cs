@@ -46,7 +46,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         for (var first = 0; first < rows.Rows; first += RowsAtOnce)
         {
             var curvatures = buffer[..Math.Min(RowsAtOnce, rows.Rows - first)];
-            loss = AddSlopes(rows, first, point, loss, gradient, curvatures);
+            loss = AccumulateGradient(rows, first, point, loss, gradient, curvatures);
             var values = rows.Values.Slice(first * rows.Features, curvatures.Length * rows.Features);
             OuterProducts.AddRows(values, curvatures, hessian);
         }
@@ -55,8 +55,8 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
 
     public override void Judge(PatientTable rows, double[] point)
     {
-        // With an inverse link, a larger score means a smaller outcome.
-        var direction = Math.Sign(Distribution.Slope(score: 1));
+        // With an inverse link, a larger linear predictor means a smaller outcome.
+        var direction = Math.Sign(Distribution.Slope(linearPredictor: 1));
         Tripwire.Check(rows, Array.ConvertAll(point[..Columns], parameter => direction * parameter));
     }
 
@@ -77,10 +77,10 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     public override double[] Begin(ColumnMoments moments)
     {
         var point = new double[Columns];
-        var score = Distribution.Link(moments.NullMean);
-        if (Intercept != InterceptKind.FirstColumn || !double.IsFinite(score))
+        var linearPredictor = Distribution.Link(moments.NullMean);
+        if (Intercept != InterceptKind.FirstColumn || !double.IsFinite(linearPredictor))
             return point;
-        point[0] = Distribution.RemovesOffsets ? score : score - moments.MeanOffset;
+        point[0] = Distribution.RemovesOffsets ? linearPredictor : linearPredictor - moments.MeanOffset;
         return point;
     }
 
@@ -90,14 +90,14 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     {
         var point = fit.Search!.Point;
         var distribution = FindDistribution(point);
-        var nullScore = Intercept == InterceptKind.None ? 0 : distribution.Link(fit.Moments!.NullMean);
+        var nullPredictor = Intercept == InterceptKind.None ? 0 : distribution.Link(fit.Moments!.NullMean);
         var nullLoss = 0.0;
         var saturated = 0.0;
         for (var row = 0; row < rows.Rows; row++)
         {
             var outcome = rows.Labels[row];
             var offset = rows.Offsets?[row] ?? 0;
-            nullLoss += rows.GetWeight(row) * distribution.Evaluate(outcome, nullScore + offset).Loss;
+            nullLoss += rows.GetWeight(row) * distribution.Evaluate(outcome, nullPredictor + offset).Loss;
             saturated += rows.GetWeight(row) * distribution.Saturate(outcome);
         }
         var pearson = distribution.NeedsPearson ? SumPearson(prepared, point) : 0;
@@ -119,15 +119,15 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     }
 
     // Adds some rows to the loss and the gradient, and writes their curvatures. Returns the new loss.
-    private double AddSlopes(
+    private double AccumulateGradient(
         PatientTable rows, int first, double[] point, double loss, double[] gradient, Span<double> curvatures)
     {
         for (var i = 0; i < curvatures.Length; i++)
         {
-            var own = Evaluate(rows, first + i, point);
-            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), own.Residual, gradient, gradient);
-            curvatures[i] = own.Curvature;
-            loss += own.Loss;
+            var rowLoss = Evaluate(rows, first + i, point);
+            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), rowLoss.Residual, gradient, gradient);
+            curvatures[i] = rowLoss.Curvature;
+            loss += rowLoss.Loss;
         }
         return loss;
     }
@@ -138,8 +138,8 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         var weight = rows.GetWeight(row);
         if (weight == 0)
             return default;
-        var score = rows.Score(row, point.AsSpan(0, Columns));
-        var (loss, residual, curvature) = FindDistribution(point).Evaluate(rows.Labels[row], score);
+        var linearPredictor = rows.Score(row, point.AsSpan(0, Columns));
+        var (loss, residual, curvature) = FindDistribution(point).Evaluate(rows.Labels[row], linearPredictor);
         return new RowLoss(weight * loss, weight * residual, weight * curvature);
     }
 
