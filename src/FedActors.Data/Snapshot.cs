@@ -20,14 +20,16 @@ public sealed class Snapshot
     private readonly Header _header;
     private readonly HospitalRecords _defaults;
     private readonly PatientRecords _all;
-    private readonly double[]? _places;                                         // null if the column held_out decides
+    // For each row, a pseudorandom number from 0 to 1. A row is held out if its number is below the held-out
+    // proportion. Null if the column held_out decides.
+    private readonly double[]? _places;
 
-    private Snapshot(Header header, HospitalRecords defaults, PatientRecords all, double[]? places)
+    private Snapshot(Header header, HospitalRecords defaultSplit, PatientRecords allRecords, double[]? holdoutRanks)
     {
         _header = header;
-        _defaults = defaults;
-        _all = all;
-        _places = places;
+        _defaults = defaultSplit;
+        _all = allRecords;
+        _places = holdoutRanks;
         Dictionary = new DataDictionary(header.Dictionary);
         Source = new PatientSource(header.Query, header.Where) { Folders = header.Folders };
     }
@@ -50,21 +52,23 @@ public sealed class Snapshot
     /// <exception cref="FaultException">FA-20nn: a column with a special meaning is wrong.</exception>
     public static Snapshot Take(StudyPlan study, DatasetRows rows, byte[] holdoutKey)
     {
-        var defaults = rows.Divide(new KeyedHoldout(holdoutKey) { Share = KeyedHoldout.DefaultShare });
-        var all = rows.Divide(new KeyedHoldout(holdoutKey) { Share = 0 }).Hospitals[0].Train;
+        var defaultSplit = rows.Divide(new KeyedHoldout(holdoutKey) { Share = KeyedHoldout.DefaultShare });
+        var allRecords = rows.Divide(new KeyedHoldout(holdoutKey) { Share = 0 }).Hospitals[0].Train;
         var table =
-            defaults.Table with { Columns = defaults.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
+            defaultSplit.Table
+                with { Columns = defaultSplit.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
         var source = rows.Source;
         var header = new Header(
-            study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders, defaults.HasPatientIds);
-        var records = defaults.Hospitals[0].Select(one => one, table);
-        return new Snapshot(header, records, all with { Table = table }, defaults.Places?.Value)
+            study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders,
+            defaultSplit.HasPatientIds);
+        var records = defaultSplit.Hospitals[0].Select(one => one, table);
+        return new Snapshot(header, records, allRecords with { Table = table }, defaultSplit.Places?.Value)
         {
-            Fingerprints = PatientFingerprints.Compute(all),
+            Fingerprints = PatientFingerprints.Compute(allRecords),
         };
     }
 
-    /// <summary>Who trains and who tests in a job with this share of held-out patients.</summary>
+    /// <summary>Splits the records into training and test patients, for the given held-out proportion.</summary>
     /// <exception cref="FaultException">The hospital's own column decides.
     /// This tells nothing about patients.</exception>
     public HospitalRecords HoldOut(double share)
@@ -84,12 +88,13 @@ public sealed class Snapshot
     /// <summary>The snapshot of the same dataset, if it had no patients.</summary>
     public Snapshot WithoutPatients()
     {
-        var nobody = new PatientRecords(Table.WithoutRows(), [], []);
-        // Only whether there are places is kept. That follows from the query's columns.
-        double[]? places = _places is null ? null : [];
-        return new Snapshot(_header, new HospitalRecords(_defaults.Hospital, nobody, nobody), nobody, places)
+        var noRecords = new PatientRecords(Table.WithoutRows(), [], []);
+        // Keep only whether the ranks exist. That depends on the query's columns, and not on any patient.
+        double[]? holdoutRanks = _places is null ? null : [];
+        return new Snapshot(
+            _header, new HospitalRecords(_defaults.Hospital, noRecords, noRecords), noRecords, holdoutRanks)
         {
-            Fingerprints = PatientFingerprints.Compute(nobody),
+            Fingerprints = PatientFingerprints.Compute(noRecords),
         };
     }
 
@@ -99,8 +104,8 @@ public sealed class Snapshot
         if (Table.Rows != other.Table.Rows || HasPatientIds != other.HasPatientIds
             || HasPatientIds && !HasSameHashes(other))
             return false;
-        return Table.Columns.All(own => other.Table.Find(own.Name) is not { } theirs
-            || Enumerable.Range(0, Table.Rows).All(row => own.Text(row) == theirs.Text(row)));
+        return Table.Columns.All(column => other.Table.Find(column.Name) is not { } otherColumn
+            || Enumerable.Range(0, Table.Rows).All(row => column.Text(row) == otherColumn.Text(row)));
     }
 
     /// <summary>Whether both hold out the same rows. Without patient ids, a new column can change that.</summary>
@@ -119,16 +124,17 @@ public sealed class Snapshot
         var header = JsonSerializer.Deserialize<Header>(reader.ReadString())!;
         var patientHashes = ReadArray<ulong>(reader);
         var validationHashes = ReadArray<byte>(reader);
-        var places = ReadArray<double>(reader);
+        var holdoutRanks = ReadArray<double>(reader);
         var columns = ReadList(reader, () => ReadColumn(reader));
         var table = new Table(columns, patientHashes.Length)
         {
             PatientHashes = new Lazy<ulong[]>(patientHashes),
             ValidationHashes = new Lazy<byte[]>(validationHashes),
         };
-        var defaults = new HospitalRecords(new HospitalId("own"), ReadRecords(), ReadRecords());
+        var defaultSplit = new HospitalRecords(new HospitalId("own"), ReadRecords(), ReadRecords());
         // A dataset with the column held_out always has a row, because somebody must train.
-        return new Snapshot(header, defaults, ReadRecords(), places.Length == table.Rows ? places : null);
+        return new Snapshot(
+            header, defaultSplit, ReadRecords(), holdoutRanks.Length == table.Rows ? holdoutRanks : null);
 
         PatientRecords ReadRecords() => new(table, ReadArray<int>(reader), ReadArray<int>(reader));
     }
@@ -164,8 +170,8 @@ public sealed class Snapshot
         }
         WriteArray(writer, Array.ConvertAll(rows, column.Code));
         writer.Write(column.Words.Length);
-        foreach (var word in column.Words)
-            writer.Write(word);
+        foreach (var level in column.Words)
+            writer.Write(level);
     }
 
     private static Column ReadColumn(BinaryReader reader)
@@ -193,7 +199,7 @@ public sealed class Snapshot
         return items;
     }
 
-    /// <param name="Study">Makes the file the study's own, even if another study has the same rows.</param>
+    /// <param name="Study">Gives each study a separate file, even if another study has the same rows.</param>
     private sealed record Header(
         string Study, ImmutableArray<DeclaredColumn> Dictionary, string Query, string Where,
         ImmutableArray<string> Folders,

@@ -52,7 +52,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         return new Digest(sha256.Hash);
     }
 
-    /// <summary>Null if the marks are gone or damaged.</summary>
+    /// <summary>Returns the snapshot's patient fingerprints, or null if their file is missing or damaged.</summary>
     public PatientFingerprints? FindMarks(Digest hash)
     {
         try
@@ -66,9 +66,9 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         }
     }
 
-    /// <summary>Keeps how a job's final model does on this hospital's patients.</summary>
+    /// <summary>Saves the evaluation of a job's final model on this hospital's patients.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void KeepEvaluation(string job, LocalEvaluation test) => WriteJson(NameEvaluation(job), test);
+    public void KeepEvaluation(string job, LocalEvaluation evaluation) => WriteJson(NameEvaluation(job), evaluation);
 
     /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
     public LocalEvaluation? FindEvaluation(string job) => ReadJson<LocalEvaluation>(NameEvaluation(job));
@@ -105,18 +105,19 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     }
 
     /// <summary>Deletes the rows of approvals that were interrupted.</summary>
-    /// <param name="known">The snapshots that a study has.</param>
-    /// <param name="confirmed">A time that has certainly come.</param>
+    /// <param name="referencedHashes">The snapshots that a study has.</param>
+    /// <param name="confirmedTime">A time that is known to have passed, even if the local clock is wrong.</param>
     /// <returns>The deleted files.</returns>
-    public IReadOnlyList<string> DeleteLeftovers(IEnumerable<Digest> known, DateTimeOffset confirmed)
+    public IReadOnlyList<string> DeleteLeftovers(IEnumerable<Digest> referencedHashes, DateTimeOffset confirmedTime)
     {
         if (!Directory.Exists(folder.Path))
             return [];
-        var unknown = Directory.GetFiles(folder.Path, "*.rows").Except(known.Select(hash => Name(hash, "rows")));
-        var old = unknown.Concat(Directory.GetFiles(folder.Path, "*.part"))
-            .Where(file => confirmed.UtcDateTime - File.GetLastWriteTimeUtc(file) > LeftoverAge).ToList();
-        old.ForEach(File.Delete);
-        return old;
+        var unreferenced = Directory.GetFiles(folder.Path, "*.rows")
+            .Except(referencedHashes.Select(hash => Name(hash, "rows")));
+        var leftovers = unreferenced.Concat(Directory.GetFiles(folder.Path, "*.part"))
+            .Where(file => confirmedTime.UtcDateTime - File.GetLastWriteTimeUtc(file) > LeftoverAge).ToList();
+        leftovers.ForEach(File.Delete);
+        return leftovers;
     }
 
     private static void WriteFile(string path, Action<BinaryWriter> write)
@@ -135,7 +136,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         return new Digest(SHA256.HashData(file));
     }
 
-    private string Name(Digest hash, string kind) => Path.Combine(folder.Path, $"{hash}.{kind}");
+    private string Name(Digest hash, string extension) => Path.Combine(folder.Path, $"{hash}.{extension}");
 
     private string NameEvaluation(string job) => Path.Combine(folder.Path, $"{job}.test.json");
 
@@ -166,7 +167,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         folder.Flush(folder.Path);
     }
 
-    /// <summary>A written snapshot without its name. Disposing deletes it, unless it is published.</summary>
+    /// <summary>A snapshot in a temporary file. Disposing it deletes the file, unless it has been published.</summary>
     public sealed class Draft(SnapshotStore store, string part) : IDisposable
     {
         public Digest Hash { get; internal set; }

@@ -10,7 +10,7 @@ using static FedActors.Images.Reading.ImageFacts;
 
 namespace FedActors.Images;
 
-/// <summary><c>encode</c>: from a folder or zip of images to a table of numbers.</summary>
+/// <summary><c>encode</c>: computes a table of embeddings from a folder or zip of images.</summary>
 internal static class EncodeCommand
 {
     private static readonly TimeSpan BetweenLines = TimeSpan.FromSeconds(10);
@@ -40,27 +40,30 @@ internal static class EncodeCommand
             options.Images, options.Output, options.Labels, options.Model, options.Window,
             options.Size, options.Mean, options.Deviation,
         };
-        command.SetAction((parsed, stop) =>
+        command.SetAction((parsed, cancellationToken) =>
         {
-            Encode(terminal, options, parsed, parsed.GetValue(json), stop);
+            Encode(terminal, options, parsed, parsed.GetValue(json), cancellationToken);
             return Task.FromResult((int)ExitCode.Done);
         });
         return command;
     }
 
     private static void Encode(
-        Terminal terminal, Options options, ParseResult parsed, bool isJson, CancellationToken stop)
+        Terminal terminal, Options options, ParseResult parsed, bool isJson, CancellationToken cancellationToken)
     {
         var started = terminal.Clock.GetTimestamp();
         var (images, path) = (parsed.GetValue(options.Images)!, parsed.GetValue(options.Output)!);
-        var labelled = parsed.GetValue(options.Labels) is { } list ? LabelCheck.FilesIn(list, needsLabel: true) : null;
-        using var files = new ImageFiles(images, except: path);
+        var labelledFiles = parsed.GetValue(options.Labels) is { } list
+            ? LabelCheck.FilesIn(list, needsLabel: true)
+            : null;
+        using var files = new ImageFiles(images, excludedOutput: path);
         using var encoder = new Encoder(
             parsed.GetValue(options.Model),
-            own => ScaleOf(own, parsed.GetValue(options.Mean), parsed.GetValue(options.Deviation)),
+            scale => ScaleOf(scale, parsed.GetValue(options.Mean), parsed.GetValue(options.Deviation)),
             parsed.GetValue(options.Size));
         var window = WindowOf(parsed.GetValue(options.Window));
-        var result = ImageEncoding.Run(files, encoder, window, path, Progress(terminal, files.Names.Length), stop);
+        var result =
+            ImageEncoding.Run(files, encoder, window, path, Progress(terminal, files.Names.Length), cancellationToken);
         if (result.Rows == 0)
         {
             Tell(terminal.ProgressText, result);
@@ -68,7 +71,7 @@ internal static class EncodeCommand
                 $"None of the {files.Names.Length:#,0} files is an image that can be read.", images,
                 "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
         }
-        var check = labelled is null ? null : LabelCheck.Of(LabelCheck.FilesIn(path), labelled);
+        var check = labelledFiles is null ? null : LabelCheck.Of(LabelCheck.FilesIn(path), labelledFiles);
         var declaration = encoder.Describe(window);
         if (isJson)
         {
@@ -76,7 +79,7 @@ internal static class EncodeCommand
             {
                 Out = path,
                 result.Rows,
-                encoder.Numbers,
+                Numbers = encoder.Numbers,
                 Encoder = new { File = encoder.Name, Sha256 = $"{encoder.Sha256}", Declaration = declaration },
                 result.Kept,
                 BurntIn = result.Encoded.Count(file => file.Facts.HasBurntInText),
@@ -115,28 +118,27 @@ internal static class EncodeCommand
     }
 
     private static IEnumerable<string> NotesOf(EncodingResult result) =>
-        result.Rows == 0 ? []
-            : Notes(result.Encoded);
+        result.Rows == 0 ? [] : Notes(result.Encoded);
 
     private static Action<int> Progress(Terminal terminal, int files)
     {
         var started = terminal.Clock.GetTimestamp();
-        var last = terminal.Clock.GetTimestamp();
+        var lastPrinted = terminal.Clock.GetTimestamp();
         return done =>
         {
-            if (terminal.Clock.GetElapsedTime(last) < BetweenLines || done == files)
+            if (terminal.Clock.GetElapsedTime(lastPrinted) < BetweenLines || done == files)
                 return;
-            last = terminal.Clock.GetTimestamp();
-            var left = terminal.Clock.GetElapsedTime(started) * ((double)(files - done) / done);
+            lastPrinted = terminal.Clock.GetTimestamp();
+            var remaining = terminal.Clock.GetElapsedTime(started) * ((double)(files - done) / done);
             terminal.ProgressText.WriteLine(
-                $"{done:#,0} of {files:#,0} files, about {Math.Ceiling(left.TotalMinutes):#,0} min left");
+                $"{done:#,0} of {files:#,0} files, about {Math.Ceiling(remaining.TotalMinutes):#,0} min left");
         };
     }
 
-    private static PixelScale ScaleOf(PixelScale own, string? mean, string? deviation) => own with
+    private static PixelScale ScaleOf(PixelScale scale, string? mean, string? deviation) => scale with
     {
-        Mean = Numbers("--mean", mean, _ => true, 1, 3) ?? own.Mean,
-        Deviation = Numbers("--deviation", deviation, number => number > 0, 1, 3) ?? own.Deviation,
+        Mean = Numbers("--mean", mean, _ => true, 1, 3) ?? scale.Mean,
+        Deviation = Numbers("--deviation", deviation, number => number > 0, 1, 3) ?? scale.Deviation,
     };
 
     private static GreyWindow? WindowOf(string? window)
@@ -148,7 +150,8 @@ internal static class EncodeCommand
         throw Wrong("--window", window!, "a centre and a width above 0");
     }
 
-    private static float[]? Numbers(string option, string? text, Func<float, bool> isAllowed, params int[] counts)
+    private static float[]? Numbers(
+        string option, string? text, Func<float, bool> isAllowed, params int[] allowedCounts)
     {
         if (text is null)
             return null;
@@ -156,9 +159,9 @@ internal static class EncodeCommand
             float.TryParse(part, CultureInfo.InvariantCulture, out var number) && isAllowed(number)
                 ? number
                 : throw Wrong(option, text, "numbers with commas between them")).ToArray();
-        return counts.Contains(numbers.Length)
+        return allowedCounts.Contains(numbers.Length)
             ? numbers
-            : throw Wrong(option, text, $"{string.Join(" or ", counts)} numbers");
+            : throw Wrong(option, text, $"{string.Join(" or ", allowedCounts)} numbers");
     }
 
     private static FaultException Wrong(string option, string text, string expected) => new(new Fault(InputFaults.Usage,

@@ -10,14 +10,14 @@ using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;
 
-/// <summary>How an encoder expects the numbers of a pixel: (value - mean) / deviation, where value is 0 for black and 1
-/// for white.</summary>
+/// <summary>The normalisation that an encoder expects for each pixel: (value - mean) / standard deviation, where value
+/// is 0 for black and 1 for white.</summary>
 /// <param name="Mean">One for all channels, or one each for red, green and blue.</param>
 /// <param name="Deviation">Like <paramref name="Mean"/>.</param>
 /// <param name="IsBlueFirst">The order of the channels is blue, green, red.</param>
 internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFirst = false)
 {
-    /// <summary>Those of ImageNet, which most published encoders use.</summary>
+    /// <summary>ImageNet's normalisation, which most published encoders use.</summary>
     public static PixelScale Usual { get; } = new([.485f, .456f, .406f], [.229f, .224f, .225f]);
 
     /// <summary>What the default encoder was trained with: 0 to 255, less ImageNet's mean colour.</summary>
@@ -25,7 +25,8 @@ internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFi
         new([123.1516f / 255, 115.9029f / 255, 103.0626f / 255], [1 / 255f], IsBlueFirst: true);
 
     /// <param name="channel">0 red, 1 green, 2 blue.</param>
-    /// <param name="channels">Of the encoder: 1 or 3. A grey one gets the mean of the three numbers.</param>
+    /// <param name="channels">The encoder's number of channels: 1 or 3. A greyscale encoder gets the average of the
+    /// three channels.</param>
     public (float Mean, float Deviation) Of(int channel, int channels) =>
         (Of(Mean, channel, channels), Of(Deviation, channel, channels));
 
@@ -39,9 +40,7 @@ internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFi
     }
 }
 
-/// <summary>
-/// Turns pictures into lists of numbers with an ONNX file. Several threads may use it at the same time.
-/// </summary>
+/// <summary>Computes image embeddings with an ONNX model. Thread-safe.</summary>
 internal sealed class Encoder : IDisposable
 {
     private const int UsualSize = 224;
@@ -59,12 +58,12 @@ internal sealed class Encoder : IDisposable
     private readonly PixelScale _scale;
 
     /// <param name="path">The ONNX file. Null: the ResNet-18 beside the program.</param>
-    /// <param name="change">Changes the encoder's scale: <see cref="PixelScale.ResNet18"/> for the default encoder,
-    /// else <see cref="PixelScale.Usual"/>. Null: no change.</param>
+    /// <param name="adjustScale">Changes the encoder's scale: <see cref="PixelScale.ResNet18"/> for the default
+    /// encoder, else <see cref="PixelScale.Usual"/>. Null: no change.</param>
     /// <param name="size">Width and height, for an encoder that takes any size. Null: 224.</param>
     /// <exception cref="FaultException">FA-2001, FA-2061: the file is missing, or is no encoder of images. FA-2062:
     /// it breaks the <see cref="EncoderRules"/>.</exception>
-    public Encoder(string? path, Func<PixelScale, PixelScale>? change = null, int? size = null)
+    public Encoder(string? path, Func<PixelScale, PixelScale>? adjustScale = null, int? size = null)
     {
         _path = path ?? Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx");
         if (!File.Exists(_path))
@@ -74,7 +73,7 @@ internal sealed class Encoder : IDisposable
         var model = File.ReadAllBytes(_path);
         Sha256 = Digest.Of(model);
         _scale = IsDefault ? PixelScale.ResNet18 : PixelScale.Usual;
-        _scale = change?.Invoke(_scale) ?? _scale;
+        _scale = adjustScale?.Invoke(_scale) ?? _scale;
         _session = Load(IsDefault ? ResNetStages.Expose(model) : model);
         try
         {
@@ -92,7 +91,7 @@ internal sealed class Encoder : IDisposable
 
     public Digest Sha256 { get; }
 
-    /// <summary>The length of a picture's list.</summary>
+    /// <summary>The number of elements in an embedding.</summary>
     public int Numbers { get; }
 
     public int Width { get; }
@@ -103,9 +102,9 @@ internal sealed class Encoder : IDisposable
 
     private bool IsDefault => Sha256 == ResNet18;
 
-    /// <summary>Everything besides the image that the numbers depend on, as a dictionary declares it. The options are
-    /// those of the command, so that a hospital can copy them. A default is written out.</summary>
-    /// <param name="window">Null: each image's own.</param>
+    /// <summary>Describes all settings that affect the embedding, in the form that a data dictionary declares. It uses
+    /// the command's options, including defaults, so that another hospital can copy them.</summary>
+    /// <param name="window">Null to use the window that each image file declares.</param>
     public string Describe(GreyWindow? window)
     {
         List<string> parts = [$"sha256 {Sha256}"];
@@ -124,11 +123,11 @@ internal sealed class Encoder : IDisposable
     }
 
     /// <returns>Length <see cref="Numbers"/>.</returns>
-    /// <exception cref="InvalidDataException">The encoder's answer is not a list of finite numbers.</exception>
+    /// <exception cref="InvalidDataException">The encoder's output is not a vector of finite numbers.</exception>
     public float[] Encode(Picture picture)
     {
-        using var answers = Run(picture, _outputs);
-        var numbers = IsDefault ? ResNetStages.Summarise(answers) : answers[0].GetTensorDataAsSpan<float>().ToArray();
+        using var results = Run(picture, _outputs);
+        var numbers = IsDefault ? ResNetStages.Summarise(results) : results[0].GetTensorDataAsSpan<float>().ToArray();
         return numbers.Length == Numbers && numbers.All(float.IsFinite)
             ? numbers
             : throw new InvalidDataException("the encoder returned no finite numbers");
@@ -140,8 +139,8 @@ internal sealed class Encoder : IDisposable
         _run.Dispose();
     }
 
-    // Each image runs on one thread, and several images at the same time. So the numbers do not depend on the
-    // processors.
+    // Each image is encoded on a single thread, and images run in parallel. This makes the embeddings independent of
+    // the number of cores.
     private InferenceSession Load(byte[] model)
     {
         using var options = new SessionOptions
@@ -186,6 +185,7 @@ internal sealed class Encoder : IDisposable
             throw Unfit($"The encoder has {_session.InputMetadata.Count} inputs instead of 1.");
         var (name, input) = _session.InputMetadata.Single();
         var shape = input.IsTensor ? input.Dimensions : [];
+        // The layout is NCHW or NHWC. A dimension of -1 is dynamic.
         var isChannelsLast = shape is [_, not (1 or 3), _, 1 or 3];
         var isImage = isChannelsLast || shape is [_, -1 or 1 or 3, _, _];
         if (input.ElementType != typeof(float) || !isImage || shape[0] is not (-1 or 1))
@@ -193,23 +193,27 @@ internal sealed class Encoder : IDisposable
                 + $"{input.ElementType?.Name}. An image has the shape 1 x 3 x height x width and the type Single.");
         var (channels, height, width) =
             isChannelsLast ? (shape[3], shape[1], shape[2]) : (shape[1], shape[2], shape[3]);
-        if (size is { } wanted && ((height > 0 && height != wanted) || (width > 0 && width != wanted)))
-            throw Unfit($"The encoder takes images of {width} x {height} pixels only, not of {wanted} x {wanted}.");
-        var free = size ?? UsualSize;
-        return (name, channels == 1 ? 1 : 3, isChannelsLast, width > 0 ? width : free, height > 0 ? height : free);
+        if (size is { } requestedSize
+            && ((height > 0 && height != requestedSize) || (width > 0 && width != requestedSize)))
+            throw Unfit(
+                $"The encoder takes images of {width} x {height} pixels only, "
+                + $"not of {requestedSize} x {requestedSize}.");
+        var dynamicSize = size ?? UsualSize;
+        return (name, channels == 1 ? 1 : 3, isChannelsLast, width > 0 ? width : dynamicSize, height > 0
+            ? height : dynamicSize);
     }
 
-    // The first output that is a list of numbers: its shape may be unknown until the encoder runs.
+    // Finds the first output that is a vector. Output shapes may be dynamic, so this runs the encoder on a blank image.
     private (string[] Names, int Numbers) OutputOf()
     {
         var names = _session.OutputMetadata.Where(output => output.Value.ElementType == typeof(float))
             .Select(output => output.Key).ToList();
         try
         {
-            using var answers = Run(new Picture(Width, Height, 1, new float[Width * Height]), names);
-            foreach (var (name, answer) in names.Zip(answers))
+            using var results = Run(new Picture(Width, Height, 1, new float[Width * Height]), names);
+            foreach (var (name, result) in names.Zip(results))
             {
-                var shape = answer.GetTensorTypeAndShape().Shape;
+                var shape = result.GetTensorTypeAndShape().Shape;
                 if (shape.Count(length => length != 1) == 1)
                     return ([name], (int)shape.Max());
             }
@@ -231,18 +235,18 @@ internal sealed class Encoder : IDisposable
 
     private float[] ToTensor(Picture picture)
     {
-        var fitting = (Channels == 1 ? picture.ToGrey() : picture).Resize(Width, Height);
+        var resized = (Channels == 1 ? picture.ToGrey() : picture).Resize(Width, Height);
         var pixels = Width * Height;
         var values = new float[Width * Height * Channels];
         for (var channel = 0; channel < Channels; channel++)
         {
             var (mean, deviation) = _scale.Of(channel, Channels);
-            var place = _scale.IsBlueFirst ? Channels - 1 - channel : channel;
-            var from = fitting.Channels == 1 ? 0 : channel;
-            var step = fitting.Channels;
-            var (to, toStep) = _isChannelsLast ? (place, Channels) : (place * pixels, 1);
-            for (var i = 0; i < pixels; i++, from += step, to += toStep)
-                values[to] = (fitting.Values[from] - mean) / deviation;
+            var targetChannel = _scale.IsBlueFirst ? Channels - 1 - channel : channel;
+            var from = resized.Channels == 1 ? 0 : channel;
+            var fromStep = resized.Channels;
+            var (to, toStep) = _isChannelsLast ? (targetChannel, Channels) : (targetChannel * pixels, 1);
+            for (var i = 0; i < pixels; i++, from += fromStep, to += toStep)
+                values[to] = (resized.Values[from] - mean) / deviation;
         }
         return values;
     }

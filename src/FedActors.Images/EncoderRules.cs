@@ -18,7 +18,7 @@ internal static class EncoderRules
     private const int ExternalDataOfTensor = 13, LocationOfTensor = 14;
     private const int FunctionOfModel = 25;
 
-    // The outputs of each follow from its inputs and attributes alone.
+    // Deterministic, stateless operators: their outputs depend only on their inputs and attributes.
     private static readonly HashSet<string> Operators =
     [
         "Abs", "Acos", "Acosh", "Add", "AffineGrid", "And", "ArgMax", "ArgMin", "Asin", "Asinh", "Atan", "Atanh",
@@ -39,23 +39,23 @@ internal static class EncoderRules
         "Upsample", "Where", "Xor",
     ];
 
-    private enum Part { Model, Graph, Node, Attribute, SparseTensor, Tensor }
+    private enum MessageType { Model, Graph, Node, Attribute, SparseTensor, Tensor }
 
     /// <exception cref="NotSupportedException">The file breaks a rule. The message names the part.</exception>
     /// <exception cref="InvalidProtocolBufferException">It is no ONNX file.</exception>
-    public static void Check(byte[] onnx) => Check(UnsafeByteOperations.UnsafeWrap(onnx), Part.Model, depth: 0);
+    public static void Check(byte[] onnx) => Check(UnsafeByteOperations.UnsafeWrap(onnx), MessageType.Model, depth: 0);
 
-    private static void Check(ByteString message, Part part, int depth)
+    private static void Check(ByteString message, MessageType messageType, int depth)
     {
         if (depth > MostDepth)
             throw new NotSupportedException("graphs that are nested too deeply");
         var fields = ReadFields(message);
-        if (part == Part.Node)
+        if (messageType == MessageType.Node)
             CheckOperator(fields.ToLookup(field => field.Number, field => field.Content));
         foreach (var field in fields)
         {
-            CheckField(part, field);
-            if (FindInner(part, field.Number) is { } inner)
+            CheckField(messageType, field);
+            if (FindInner(messageType, field.Number) is { } inner)
                 Check(field.Content, inner, depth + 1);
         }
     }
@@ -77,34 +77,38 @@ internal static class EncoderRules
         }
     }
 
-    private static void CheckField(Part part, Field field)
+    private static void CheckField(MessageType messageType, Field field)
     {
         var isExternal = field is { Number: ExternalDataOfTensor } or { Number: LocationOfTensor, Value: > 0 };
-        if (part == Part.Tensor && isExternal)
+        if (messageType == MessageType.Tensor && isExternal)
             throw new NotSupportedException("a tensor in another file (external data)");
-        if (part == Part.Model && field.Number == FunctionOfModel)
+        if (messageType == MessageType.Model && field.Number == FunctionOfModel)
             throw new NotSupportedException("a function that is not inlined");
-        if (field.Number > FindLastKnown(part))
-            throw new NotSupportedException($"the unknown field {field.Number} in a {part}Proto");
+        if (field.Number > FindLastKnown(messageType))
+            throw new NotSupportedException($"the unknown field {field.Number} in a {messageType}Proto");
     }
 
-    private static int FindLastKnown(Part part) => part switch
+    private static int FindLastKnown(MessageType messageType) => messageType switch
     {
-        Part.Model => 14,
-        Part.Graph or Part.Tensor => 16,
-        Part.Node => 9,
-        Part.Attribute => 23,
+        MessageType.Model => 14,
+        MessageType.Graph or MessageType.Tensor => 16,
+        MessageType.Node => 9,
+        MessageType.Attribute => 23,
         _ => 3,
     };
 
     // Null for a field that can hold neither an operator nor a tensor.
-    private static Part? FindInner(Part part, int field) => (part, field) switch
+    private static MessageType? FindInner(MessageType messageType, int field) => (messageType, field) switch
     {
-        (Part.Model, 7) or (Part.Attribute, 6 or 11) => Part.Graph,
-        (Part.Graph, 1) => Part.Node,
-        (Part.Node, 5) => Part.Attribute,
-        (Part.Graph, 15) or (Part.Attribute, 22 or 23) => Part.SparseTensor,
-        (Part.Graph, 5) or (Part.Attribute, 5 or 10) or (Part.SparseTensor, 1 or 2) => Part.Tensor,
+        // The comments give the field names of onnx.proto3.
+        (MessageType.Model, 7) or (MessageType.Attribute, 6 or 11) => MessageType.Graph, // graph; g, graphs
+        (MessageType.Graph, 1) => MessageType.Node, // node
+        (MessageType.Node, 5) => MessageType.Attribute, // attribute
+        // sparse_initializer; sparse_tensor, sparse_tensors
+        (MessageType.Graph, 15) or (MessageType.Attribute, 22 or 23) => MessageType.SparseTensor,
+        // initializer; t, tensors; values, indices
+        (MessageType.Graph, 5) or (MessageType.Attribute, 5 or 10) or (MessageType.SparseTensor, 1 or 2) =>
+            MessageType.Tensor,
         _ => null,
     };
 

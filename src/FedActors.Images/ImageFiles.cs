@@ -15,17 +15,18 @@ internal sealed class ImageFiles : IDisposable
     private (string Path, ZipArchive Archive)? _open;
 
     /// <param name="path">A folder or a zip.</param>
-    /// <param name="except">The command's output. It is left out, with all files whose names begin like it.</param>
+    /// <param name="excludedOutput">The command's output. It is left out, with all files whose names begin like
+    /// it.</param>
     /// <exception cref="FaultException">FA-2001: there is no such folder or file.</exception>
-    public ImageFiles(string path, string? except)
+    public ImageFiles(string path, string? excludedOutput)
     {
         _root = Path.GetFullPath(path);
         if (!Directory.Exists(_root) && !File.Exists(_root))
             throw new FaultException(new Fault(InputFaults.DataFileMissing, $"There is no folder or zip '{path}'.",
                 path, "Give the path of a folder or zip with images."));
         var files = File.Exists(_root) ? [_root] : FilesIn(new DirectoryInfo(_root), []);
-        var own = except is null ? null : Path.GetFullPath(except);
-        Names = [.. files.Where(file => own is null || !file.StartsWith(own, StringComparison.Ordinal))
+        var outputPath = excludedOutput is null ? null : Path.GetFullPath(excludedOutput);
+        Names = [.. files.Where(file => outputPath is null || !file.StartsWith(outputPath, StringComparison.Ordinal))
             .SelectMany(NamesIn).Order(StringComparer.Ordinal)];
     }
 
@@ -48,15 +49,25 @@ internal sealed class ImageFiles : IDisposable
 
     public void Dispose() => _open?.Archive.Dispose();
 
-    // A link can lead back to a folder above it.
-    private static IEnumerable<string> FilesIn(DirectoryInfo folder, ImmutableList<string> above)
+    // Tracks the resolved paths of the ancestors, because a symbolic link can form a cycle.
+    private static IEnumerable<string> FilesIn(DirectoryInfo folder, ImmutableList<string> ancestors)
     {
-        var target = folder.LinkTarget is { } link && !above.IsEmpty
-            ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(link, above[^1]))
-            : Path.TrimEndingDirectorySeparator(above.IsEmpty ? folder.FullName : Path.Combine(above[^1], folder.Name));
-        var visible = new EnumerationOptions { IgnoreInaccessible = false };
-        return above.Contains(target) ? [] : folder.EnumerateFiles("*", visible).Select(file => file.FullName)
-            .Concat(folder.EnumerateDirectories("*", visible).SelectMany(inner => FilesIn(inner, above.Add(target))));
+        var target = Path.TrimEndingDirectorySeparator(ResolvePath(folder, ancestors));
+        if (ancestors.Contains(target))
+            return [];
+        var options = new EnumerationOptions { IgnoreInaccessible = false };
+        return folder.EnumerateFiles("*", options).Select(file => file.FullName)
+            .Concat(
+                folder.EnumerateDirectories("*", options).SelectMany(inner => FilesIn(inner, ancestors.Add(target))));
+    }
+
+    private static string ResolvePath(DirectoryInfo folder, ImmutableList<string> ancestors)
+    {
+        if (ancestors.IsEmpty)
+            return folder.FullName;
+        return folder.LinkTarget is { } link
+            ? Path.GetFullPath(link, ancestors[^1])
+            : Path.Combine(ancestors[^1], folder.Name);
     }
 
     private IEnumerable<string> NamesIn(string file)
@@ -79,7 +90,7 @@ internal sealed class ImageFiles : IDisposable
 
     private static bool IsZip(string path) => path.EndsWith(".zip", StringComparison.OrdinalIgnoreCase);
 
-    // One zip is open at a time: its images follow each other.
+    // Keeps the last zip open, because its images are read consecutively.
     private byte[] Unpack(string zip, string name)
     {
         lock (_reading)

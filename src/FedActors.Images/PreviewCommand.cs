@@ -22,7 +22,7 @@ internal static class PreviewCommand
         { images };
         command.SetAction(parsed =>
         {
-            using var files = new ImageFiles(parsed.GetValue(images)!, except: null);
+            using var files = new ImageFiles(parsed.GetValue(images)!, excludedOutput: null);
             var names = JsonSerializer.Deserialize<string[]>(Console.OpenStandardInput())!;
             terminal.OutputText.WriteLine(JsonSerializer.Serialize(names.Select(name => PngOf(files, name))));
         });

@@ -44,8 +44,8 @@ public static partial class CsvTables
     public static string Write(ResultTable table) =>
         Write([table.Columns, .. table.ConvertCells(label => label, Format)]);
 
-    /// <summary>Rows in which no spreadsheet runs a cell as a formula. Some spreadsheets split a row at semicolons or
-    /// tabs, also within quotes. So this holds for each such part of a cell.</summary>
+    /// <summary>Formats rows as CSV, escaped against formula injection. Some spreadsheets split at semicolons or tabs
+    /// even within quotes, so each such segment of a cell is escaped.</summary>
     public static string Write(IEnumerable<IEnumerable<string>> rows)
     {
         using var text = new StringWriter();
@@ -83,6 +83,7 @@ public static partial class CsvTables
         return isLikeFormula && !double.TryParse(part, CultureInfo.InvariantCulture, out _) ? $"'{part}" : part;
     }
 
+    // The text between semicolons, tabs and line breaks. "a;=1+1" has the segments "a" and "=1+1".
     [GeneratedRegex(@"[^;\t\r\n]+")]
     private static partial Regex Part();
 

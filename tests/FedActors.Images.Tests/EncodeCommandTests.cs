@@ -308,7 +308,7 @@ public sealed class EncodeCommandTests
         Save("march.zip", zip.ToArray());
         File.Delete(Path.Combine(_images, "packed#1.png"));
 
-        using var files = new ImageFiles(_images, except: null);
+        using var files = new ImageFiles(_images, excludedOutput: null);
         var png = PreviewCommand.PngOf(files, name);
 
         Assert.That(png is null ? null : ImageReader.Read(png, 2, null, out _)?.Single().Values[0],

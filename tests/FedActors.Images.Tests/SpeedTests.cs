@@ -12,7 +12,7 @@ public sealed class SpeedTests
     {
         var images = Environment.GetEnvironmentVariable("IMAGES");
         Assert.That(images, Is.Not.Null, "Set IMAGES to a folder or zip with some hundred different images.");
-        using var files = new ImageFiles(images!, except: null);
+        using var files = new ImageFiles(images!, excludedOutput: null);
         using var encoder = new Encoder(null);
         using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
         using var session = new InferenceSession(Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx"), options);

@@ -68,7 +68,7 @@ internal static class ComparisonText
             table.AddColumn(new TableColumn(Markup.Escape(ResultText.Capital(name))).RightAligned());
         if (summary.IsCompared)
         {
-            foreach (var row in summary.Alone.ListRows(meanOfFew: "Mean of the above"))
+            foreach (var row in summary.Alone.ListRows(defaultMeanLabel: "Mean of the above"))
             {
                 var trainedOn = row.IsMean ? "" : $" ({row.Metrics.TrainedOn:#,0} {words.Case})";
                 AddRow(table, row.Label + trainedOn, row.Metrics);

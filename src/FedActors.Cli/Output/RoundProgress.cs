@@ -28,7 +28,7 @@ internal sealed class RoundProgress : IRunObserver
     private long _started;
     private long _refreshed;
     private long _printed;
-    private string? _unprinted;                                                 // the newest round, if it got no line
+    private string? _unprinted; // The newest round's log line, if it has not been printed.
     private int _closed;
     private bool _isOpenEnded;
 
@@ -62,7 +62,7 @@ internal sealed class RoundProgress : IRunObserver
             if (_live is null)
                 _terminal.ProgressText.WriteLine(_title);
             else
-                Refresh(last: false);
+                Refresh(isFinal: false);
         }
     }
 
@@ -71,30 +71,17 @@ internal sealed class RoundProgress : IRunObserver
         lock (_gate)
         {
             _closed++;
-            var round = _isOpenEnded ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
-            var epsilon = line.Epsilon > 0 ? ResultText.Bound(line.Epsilon) : "none";
-            var sent = ResultText.Bytes(line.BytesUp + line.BytesDown);
-            var left = _isOpenEnded ? "" : ResultText.Duration(TimeLeft(totalRounds - line.Round));
             if (_live is null)
             {
-                var figure = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
-                _unprinted = string.Create(CultureInfo.InvariantCulture,
-                    $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; {Loss(line)}"
-                    + $"{figure}epsilon {epsilon}, sent {sent}"
-                    + $"{(_isOpenEnded ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}");
+                _unprinted = FormatLogLine(line, totalRounds);
                 if (IsWorthALine(line, totalRounds))
                     PrintNewestRound();
                 return;
             }
-            _rows.Enqueue(
-            [
-                round, $"{line.Included.Length:#,0}", Out(line), ResultText.Number(line.Loss),
-                _figure.Length == 0 ? "" : ResultText.Number(line.Main),
-                line.ByHospitals is { } figures ? DescribeMain(figures) : "", epsilon, sent, left,
-            ]);
+            _rows.Enqueue(CreateTableRow(line, totalRounds));
             if (_rows.Count > RowsShown)
                 _rows.Dequeue();
-            Refresh(last: false);
+            Refresh(isFinal: false);
         }
     }
 
@@ -111,7 +98,7 @@ internal sealed class RoundProgress : IRunObserver
             _notes.Enqueue(text);
             if (_notes.Count > NotesShown)
                 _notes.Dequeue();
-            Refresh(last: false);
+            Refresh(isFinal: false);
         }
     }
 
@@ -125,9 +112,42 @@ internal sealed class RoundProgress : IRunObserver
         {
             // An exact fit, or a run that fails, ends before the planned last round.
             PrintNewestRound();
-            Refresh(last: true);
+            Refresh(isFinal: true);
         }
     }
+
+    private string FormatLogLine(RoundLine line, int totalRounds)
+    {
+        var metric = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
+        var timeLeft = _isOpenEnded ? "" : $", {FormatTimeLeft(line, totalRounds)} left";
+        return string.Create(CultureInfo.InvariantCulture,
+            $"round {FormatRound(line, totalRounds)}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; "
+            + $"{Loss(line)}{metric}epsilon {FormatEpsilon(line)}, sent {FormatTraffic(line)}"
+            + $"{timeLeft}{Without(line)}{ByHospitals(line)}");
+    }
+
+    private string[] CreateTableRow(RoundLine line, int totalRounds) =>
+    [
+        FormatRound(line, totalRounds),
+        $"{line.Included.Length:#,0}",
+        Out(line),
+        ResultText.Number(line.Loss),
+        _figure.Length == 0 ? "" : ResultText.Number(line.Main),
+        line.ByHospitals is { } metrics ? DescribeMain(metrics) : "",
+        FormatEpsilon(line),
+        FormatTraffic(line),
+        _isOpenEnded ? "" : FormatTimeLeft(line, totalRounds),
+    ];
+
+    private string FormatRound(RoundLine line, int totalRounds) =>
+        _isOpenEnded ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
+
+    private string FormatTimeLeft(RoundLine line, int totalRounds) =>
+        ResultText.Duration(TimeLeft(totalRounds - line.Round));
+
+    private static string FormatEpsilon(RoundLine line) => line.Epsilon > 0 ? ResultText.Bound(line.Epsilon) : "none";
+
+    private static string FormatTraffic(RoundLine line) => ResultText.Bytes(line.BytesUp + line.BytesDown);
 
     private bool IsWorthALine(RoundLine line, int totalRounds)
     {
@@ -162,13 +182,13 @@ internal sealed class RoundProgress : IRunObserver
     private TimeSpan TimeLeft(int rounds) => _terminal.Clock.GetElapsedTime(_started) / _closed * rounds;
 
     // A round may take only a millisecond. Drawing every one would slow the terminal down.
-    private void Refresh(bool last)
+    private void Refresh(bool isFinal)
     {
         lock (_gate)
         {
             if (_live is null || _title.Length == 0 && _notes.Count == 0)
                 return;
-            if (!last && _terminal.Clock.GetElapsedTime(_refreshed) < BetweenRefreshes)
+            if (!isFinal && _terminal.Clock.GetElapsedTime(_refreshed) < BetweenRefreshes)
                 return;
             _refreshed = _terminal.Clock.GetTimestamp();
             var table = new Table().Border(TableBorder.Simple).Title(new TableTitle(Markup.Escape(_title)));
@@ -182,24 +202,25 @@ internal sealed class RoundProgress : IRunObserver
         }
     }
 
-    private static string ByHospitals(RoundLine line) => line.ByHospitals is not { } figures
+    private static string ByHospitals(RoundLine line) => line.ByHospitals is not { } metrics
         ? ""
-        : string.Concat(figures.ListLeading().Select(metric =>
+        : string.Concat(metrics.ListLeading().Select(metric =>
             $"; {MetricInfo.Of(metric).Name} measured by the hospitals for round {line.Round - 1:#,0}: "
-                + Describe(figures, metric)));
+                + Describe(metrics, metric)));
 
-    // A program's table has no column that names the metric.
-    private string DescribeMain(Metrics figures)
+    // For a researcher's own program, the table has no metric column, so the cell itself names the metric.
+    private string DescribeMain(Metrics metrics)
     {
-        var main = figures.List()[0];
-        return _figure.Length > 0 ? Describe(figures, main) : $"{MetricInfo.Of(main).Name} {Describe(figures, main)}";
+        var primaryMetric = metrics.List()[0];
+        return _figure.Length > 0 ? Describe(metrics, primaryMetric)
+            : $"{MetricInfo.Of(primaryMetric).Name} {Describe(metrics, primaryMetric)}";
     }
 
-    private static string Describe(Metrics figures, Metric metric)
+    private static string Describe(Metrics metrics, Metric metric)
     {
-        var value = ResultText.Number(figures.Of(metric));
-        var ends = ResultText.Between(figures.FindInterval(metric), end => ResultText.Number(end));
-        return ends.Length > 0 ? $"{value} ({ends})" : value;
+        var value = ResultText.Number(metrics.Of(metric));
+        var interval = ResultText.Between(metrics.FindInterval(metric), end => ResultText.Number(end));
+        return interval.Length > 0 ? $"{value} ({interval})" : value;
     }
 
     private static string Loss(RoundLine line) =>

@@ -13,8 +13,8 @@ internal static class TerminalProgress
     public static ProxyOptions ToProxy(this Terminal terminal) =>
         ProxyOptions.OfSystem with { Intercept = terminal.Intercept };
 
-    /// <summary>Says which parts of the next answer are only the hub's word. It goes to standard error, so that scripts
-    /// can still read the answer.</summary>
+    /// <summary>Prints the notice that names the unverified parts of the next reply. It goes to standard error, so that
+    /// it does not mix with the output that scripts read.</summary>
     public static void Mark(this Terminal terminal, string? mark)
     {
         if (mark is not null)

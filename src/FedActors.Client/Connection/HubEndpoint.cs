@@ -33,10 +33,10 @@ public sealed class HubEndpoint : IDisposable
 
     private HubEndpoint(
         Func<ImmutableArray<HostPort>> listNodes, MemberIdentity? person, ProgressLog progress, ProxyOptions proxy,
-        UserConnection? kept)
+        UserConnection? sharedConnection)
     {
-        _connection = kept ?? new UserConnection { CanGrow = true };
-        _ownsConnection = kept is null;
+        _connection = sharedConnection ?? new UserConnection { CanGrow = true };
+        _ownsConnection = sharedConnection is null;
         Leader = new LeaderLocator(listNodes, ProbeAsync, progress.Clock);
         Person = person;
         _progress = progress;
@@ -75,7 +75,8 @@ public sealed class HubEndpoint : IDisposable
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
         {
             var silent = new ProgressLog(_ => { }, TimeProvider.System);
-            return new HubEndpoint(() => [new(uri.Host, uri.Port)], null, silent, ProxyOptions.OfSystem, kept: null);
+            return new HubEndpoint(
+                () => [new(uri.Host, uri.Port)], person: null, silent, ProxyOptions.OfSystem, sharedConnection: null);
         }
         throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
             $"--node or {NodeVariable}", "Write, for example, 127.0.0.1:7072."));
@@ -92,20 +93,21 @@ public sealed class HubEndpoint : IDisposable
     /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
     public static Task<HubEndpoint> ConnectAsync(
         string identityFolder, ProxyOptions proxy, ProgressLog progress, CancellationToken cancellationToken) =>
-        ConnectAsync(new IdentityFolder(identityFolder), proxy, kept: null, progress, cancellationToken);
+        ConnectAsync(new IdentityFolder(identityFolder), proxy, sharedConnection: null, progress, cancellationToken);
 
     /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
-    /// <param name="kept">The connection of earlier endpoints, which are all disposed. It stays open for later ones.
+    /// <param name="sharedConnection">The connection of earlier endpoints, which are all disposed. It stays open for
+    /// later ones.
     /// Null: the endpoint has its own connection.</param>
     public static async Task<HubEndpoint> ConnectAsync(
-        IdentityFolder folder, ProxyOptions proxy, UserConnection? kept, ProgressLog progress,
+        IdentityFolder folder, ProxyOptions proxy, UserConnection? sharedConnection, ProgressLog progress,
         CancellationToken cancellationToken)
     {
         var clock = progress.Clock;
         if (folder.IsWaiting)
             await MembershipClient.JoinAsync(folder, [], proxy, clock, cancellationToken);
         var person = MemberIdentity.Open(folder);
-        var endpoint = new HubEndpoint(() => person.Members.List.Hubs, person, progress, proxy, kept)
+        var endpoint = new HubEndpoint(() => person.Members.List.Hubs, person, progress, proxy, sharedConnection)
         {
             Memory = new LocalStudyStore(folder.StudiesFolder, progress.Note),
         };
@@ -115,8 +117,8 @@ public sealed class HubEndpoint : IDisposable
                 throw new FaultException(new Fault(RuntimeFaults.RoleRefused,
                     $"'{person.Name}' has the role {EnumNames.Of(person.Role)}, but only people can run commands.",
                     folder.Location, "Use the identity folder of a researcher, an operator or an auditor."));
-            if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
-                throw new FaultException(invalid);
+            if (person.CheckCertificate(clock.GetUtcNow()) is { } certificateFault)
+                throw new FaultException(certificateFault);
             await endpoint.RefreshMembersAsync(cancellationToken);
             endpoint._connection.CloseRetired();
             foreach (var notice in person.ListNotices(clock.GetUtcNow()))
@@ -164,27 +166,28 @@ public sealed class HubEndpoint : IDisposable
         await FindLeaderAsync(cancellationToken);
         try
         {
-            using var defaults = new MembershipClient(CreateClient());
-            await defaults.RefreshAsync(person, Leader.ListNodes(), cancellationToken);
+            using var client = new MembershipClient(CreateClient());
+            await client.RefreshAsync(person, Leader.ListNodes(), cancellationToken);
         }
         catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.HubUnreachable && _connection.HasMetServer)
         {
-            // The hub may have restarted, or have a key that only a newer file names. This request changes nothing,
-            // and begins each command. So no command that acts is ever sent twice.
+            // The hub may have restarted, or may have a key that only a newer members file lists. Retrying on a new
+            // connection is safe, because this request is read-only and precedes every command.
             _connection.Retire();
-            using var fresh = new MembershipClient(person, _proxy, Clock);
-            await fresh.RefreshAsync(person, Leader.ListNodes(), cancellationToken);
+            using var freshClient = new MembershipClient(person, _proxy, Clock);
+            await freshClient.RefreshAsync(person, Leader.ListNodes(), cancellationToken);
         }
         _hasLostHub = false;
     }
 
-    /// <summary>Stops a person whose members file has expired, because a hub may be withholding a revocation.</summary>
+    /// <summary>Rejects the command if the user's members file has expired, because the hub may be withholding a
+    /// revocation.</summary>
     /// <exception cref="FaultException">FA-7200: the hub has no newer file either.</exception>
     internal async Task RequireValidMembersAsync(CancellationToken cancellationToken)
     {
         if (Person is null)
             return;
-        // A console may have run since before the last file, which may also give the hub a new key.
+        // A long-running console may have missed a newer members file, which may also hold a new key for the hub.
         if (_hasLostHub || Person.Members.CheckExpiry(Clock.GetUtcNow()) is not null)
             await RefreshMembersAsync(cancellationToken);
         if (Person.Members.CheckExpiry(Clock.GetUtcNow()) is { } expired)

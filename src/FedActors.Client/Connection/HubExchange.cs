@@ -24,7 +24,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    private enum Wait { Question, Change, Transfer }
+    private enum RequestKind { Query, Change, Transfer }
 
     /// <summary>Sends a command, and returns the hub's replies one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
@@ -34,15 +34,16 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         // The hub knows a signed study or job by its hash. KnownEnds keeps a repeated submission from undoing an abort.
         var isIdempotent = !OperatorPalette.Find(request).IsChange
             || request is OperatorRequest.ProposeStudy or OperatorRequest.SubmitJob;
-        var rounds = new HashSet<string>();
+        var seenRounds = new HashSet<string>();
         IAsyncEnumerator<OperatorReply>? replies = null;
         try
         {
             while (await hub.RetryAsync(isIdempotent, MoveNextAsync, cancellationToken))
             {
-                // A new leader tells a job's rounds from the beginning.
+                // After a failover, the new leader streams a job's rounds from the start. Skip the duplicates.
                 var reply = replies!.Current;
-                if (reply.Document is not (CommittedRound or FailedAttempt) || rounds.Add($"{reply.Document.ToJson()}"))
+                if (reply.Document is not (CommittedRound or FailedAttempt)
+                    || seenRounds.Add($"{reply.Document.ToJson()}"))
                     yield return reply;
             }
         }
@@ -111,23 +112,24 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     private async IAsyncEnumerable<OperatorReply> SendAsync(OperatorRequest request)
     {
         var command = OperatorPalette.Find(request);
-        var wait = command.IsChange ? Wait.Change : Wait.Question;
+        var kind = command.IsChange ? RequestKind.Change : RequestKind.Query;
         using var http = hub.CreateClient();
         using var message = WriteMessage(command, request);
         message.Version = http.DefaultRequestVersion;
         using var response = await ReachAsync(
-            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, call.Token), wait);
+            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, call.Token), kind);
         await ThrowIfFailedAsync(response);
-        using var lines = new StreamReader(await ReachAsync(response.Content.ReadAsStreamAsync(call.Token), wait));
+        using var lines = new StreamReader(await ReachAsync(response.Content.ReadAsStreamAsync(call.Token), kind));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
-            yield return ReadReply(hub, await ReachAsync(lines.ReadToEndAsync(call.Token), Wait.Transfer));
+            yield return ReadReply(hub, await ReachAsync(lines.ReadToEndAsync(call.Token), RequestKind.Transfer));
             yield break;
         }
+        // The rest of the response is a stream of server-sent events.
         var hasFailed = false;
         while (true)
         {
-            var line = await ReachAsync(lines.ReadLineAsync(call.Token).AsTask(), wait)
+            var line = await ReachAsync(lines.ReadLineAsync(call.Token).AsTask(), kind)
                 ?? throw Unreachable(hub, ClosedEarly);
             if (line == "event: end")
                 yield break;
@@ -144,9 +146,9 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     private async Task UploadAsync(string path, ReadOnlyMemory<byte> bytes, TransferProgress progress)
     {
         using var http = hub.CreateClient();
-        using var content = new Upload(bytes, progress);
+        using var content = new ProgressContent(bytes, progress);
         var address = hub.Locate(call.Address, path);
-        using var response = await ReachAsync(http.PutAsync(address, content, call.Token), Wait.Transfer);
+        using var response = await ReachAsync(http.PutAsync(address, content, call.Token), RequestKind.Transfer);
         await ThrowIfFailedAsync(response);
     }
 
@@ -155,11 +157,12 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         using var http = hub.CreateClient();
         var address = hub.Locate(call.Address, path);
         using var response = await ReachAsync(
-            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, call.Token), Wait.Transfer);
+            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, call.Token), RequestKind.Transfer);
         await ThrowIfFailedAsync(response);
         if (response.Content.Headers.ContentLength is not { } length || length > Array.MaxLength)
             throw Unreachable(hub, NotAnEndpoint);
-        var file = await ReachAsync(ReadAsync(response.Content, (int)length, progress, call.Token), Wait.Transfer);
+        var file =
+            await ReachAsync(ReadAsync(response.Content, (int)length, progress, call.Token), RequestKind.Transfer);
         return ByteString.Own(file);
     }
 
@@ -168,12 +171,12 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     {
         await using var body = await content.ReadAsStreamAsync(cancellationToken);
         var bytes = new byte[length];
-        for (var done = 0; done < length;)
+        for (var transferred = 0; transferred < length;)
         {
-            var piece = bytes.AsMemory(done, Math.Min(PieceBytes, length - done));
-            await body.ReadExactlyAsync(piece, cancellationToken);
-            done += piece.Length;
-            progress?.Report(done, length);
+            var chunk = bytes.AsMemory(transferred, Math.Min(PieceBytes, length - transferred));
+            await body.ReadExactlyAsync(chunk, cancellationToken);
+            transferred += chunk.Length;
+            progress?.Report(transferred, length);
         }
         return bytes;
     }
@@ -188,25 +191,26 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             throw new FaultException(new Fault(RuntimeFaults.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
                     + "reason.", $"{call.Address}", "Read the hub's log. Check that --node names the hub."));
-        throw ReadFailure(hub, await ReachAsync(response.Content.ReadAsStringAsync(call.Token), Wait.Question));
+        throw ReadFailure(hub, await ReachAsync(response.Content.ReadAsStringAsync(call.Token), RequestKind.Query));
     }
 
-    // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
-    private async Task<T> WhileAliveAsync<T>(Task<T> answer, Wait wait)
+    // Waits without a deadline, because a command such as a large export can be slow. Probes /livez periodically to
+    // detect a frozen hub.
+    private async Task<T> WhileAliveAsync<T>(Task<T> pending, RequestKind kind)
     {
         var cancellationToken = call.Token;
-        while (await Task.WhenAny(answer, Task.Delay(Timeout, cancellationToken)) != answer)
+        while (await Task.WhenAny(pending, Task.Delay(Timeout, cancellationToken)) != pending)
         {
             using var http = hub.CreateClient();
             // On a slow line, the probe would wait behind the weights. HTTP/1.1 gives it another connection.
-            if (wait == Wait.Transfer)
+            if (kind == RequestKind.Transfer)
                 http.DefaultRequestVersion = HttpVersion.Version11;
             try
             {
                 (await http.GetAsync(hub.Locate(call.Address, "livez"), cancellationToken)
                     .WaitAsync(Timeout, cancellationToken)).Dispose();
             }
-            catch (TimeoutException) when (answer.IsCompleted)
+            catch (TimeoutException) when (pending.IsCompleted)
             {
                 break;
             }
@@ -214,10 +218,10 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             {
                 hub.RetireConnection();
                 throw Unreachable(hub, "the hub accepted the connection, but does not answer"
-                    + (wait == Wait.Change ? ". The hub may still run the command if it wakes up" : ""));
+                    + (kind == RequestKind.Change ? ". The hub may still run the command if it wakes up" : ""));
             }
         }
-        return await answer;
+        return await pending;
     }
 
     private HttpRequestMessage WriteMessage(OperatorCommand command, OperatorRequest request)
@@ -231,7 +235,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         return new HttpRequestMessage(HttpMethod.Get, new UriBuilder(address) { Query = string.Join('&', query) }.Uri);
     }
 
-    // A person's connection ends at the hub itself. So a reply that cannot be read is a false one.
+    // A user's connection is authenticated end to end, so an unreadable reply must come from the hub itself.
     private static OperatorReply ReadReply(HubEndpoint hub, string json)
     {
         if (TryRead(() => UnverifiedReply.Parse<OperatorReply>(json)) is { } reply)
@@ -259,11 +263,11 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         }
     }
 
-    private async Task<T> ReachAsync<T>(Task<T> answer, Wait wait)
+    private async Task<T> ReachAsync<T>(Task<T> pending, RequestKind kind)
     {
         try
         {
-            return await WhileAliveAsync(answer, wait);
+            return await WhileAliveAsync(pending, kind);
         }
         catch (OperationCanceledException) when (call.IsReplaced)
         {
@@ -291,7 +295,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         _ => ClosedEarly,
     };
 
-    /// <summary>The fault for an answer that no hub gives.</summary>
+    /// <summary>Creates the fault for a response that cannot have come from a hub.</summary>
     public static FaultException DescribeStranger(HubEndpoint hub) => Unreachable(hub, NotAnEndpoint);
 
     private static FaultException Unreachable(HubEndpoint hub, string reason)
@@ -301,17 +305,17 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             $"{endpoint} cannot be reached: {reason}.", string.Join(", ", hub.Leader.ListNodes()), hub.Advice));
     }
 
-    /// <summary>Sends bytes piece by piece, and reports each piece.</summary>
-    private sealed class Upload(ReadOnlyMemory<byte> bytes, TransferProgress progress) : HttpContent
+    /// <summary>Uploads bytes in chunks, and reports progress after each chunk.</summary>
+    private sealed class ProgressContent(ReadOnlyMemory<byte> bytes, TransferProgress progress) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {
-            for (var done = 0; done < bytes.Length;)
+            for (var transferred = 0; transferred < bytes.Length;)
             {
-                var piece = bytes.Slice(done, Math.Min(PieceBytes, bytes.Length - done));
-                await stream.WriteAsync(piece);
-                done += piece.Length;
-                progress.Report(done, bytes.Length);
+                var chunk = bytes.Slice(transferred, Math.Min(PieceBytes, bytes.Length - transferred));
+                await stream.WriteAsync(chunk);
+                transferred += chunk.Length;
+                progress.Report(transferred, bytes.Length);
             }
         }
 

@@ -2,7 +2,7 @@ using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Connection;
 
-/// <summary>Tells a person how her command is going.</summary>
+/// <summary>Reports a command's progress to the user.</summary>
 /// <param name="Say">Receives each line.</param>
 public sealed record ProgressLog(Action<string> Say, TimeProvider Clock)
 {

@@ -16,10 +16,9 @@ using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Client.Consoles;
 
-/// <summary>
-/// The federation's pages, on a person's own machine. Each page and each form runs the hub's commands with her key.
-/// The hub checks her role. The pages only leave out what it would refuse.
-/// </summary>
+/// <summary>The federation's web console, served on the user's machine. Each page and form sends commands to the hub
+/// with the user's key. The hub enforces the user's role; the pages only hide actions that the hub would
+/// refuse.</summary>
 internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : IConsole
 {
     public string Site => user.Federation;
@@ -37,25 +36,25 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
                 "Datasets", await user.AskAsync<DatasetListing>(new ListDatasets(), request.CancellationToken)));
         routes.MapGet("/datasets/dictionary", ShowDictionaryAsync);
         routes.MapGet(
-            "/studies", async (ConsoleRequest visit) =>
-                visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
+            "/studies", async (ConsoleRequest request) =>
+                request.Show<StudiesPage>("Studies", await ListStudiesAsync(request)));
         routes.MapGet("/studies/{study}", ShowStudyAsync);
         routes.MapGet(
-            "/jobs", async (ConsoleRequest visit) => visit.Show<JobsPage>("Jobs", await ListJobsAsync(visit)));
+            "/jobs", async (ConsoleRequest request) => request.Show<JobsPage>("Jobs", await ListJobsAsync(request)));
         routes.MapGet("/jobs/{job}", ShowJobAsync);
         routes.MapGet("/jobs/{job}/report", ShowReportAsync);
         routes.MapGet("/jobs/{job}/download", DownloadAsync);
-        routes.MapPost("/jobs/{job}/pause", (ConsoleRequest visit, string job) =>
-            ChangeAsync(visit, new PauseJob(job, visit.ReadReason()), $"jobs/{job}"));
-        routes.MapPost("/jobs/{job}/resume", (ConsoleRequest visit, string job) =>
-            ChangeAsync(visit, new ResumeJob(job), $"jobs/{job}"));
-        routes.MapPost("/jobs/{job}/abort", (ConsoleRequest visit, string job) =>
-            ChangeAsync(visit, new AbortJob(job, visit.ReadReason()), $"jobs/{job}"));
+        routes.MapPost("/jobs/{job}/pause", (ConsoleRequest request, string job) =>
+            ChangeAsync(request, new PauseJob(job, request.ReadReason()), $"jobs/{job}"));
+        routes.MapPost("/jobs/{job}/resume", (ConsoleRequest request, string job) =>
+            ChangeAsync(request, new ResumeJob(job), $"jobs/{job}"));
+        routes.MapPost("/jobs/{job}/abort", (ConsoleRequest request, string job) =>
+            ChangeAsync(request, new AbortJob(job, request.ReadReason()), $"jobs/{job}"));
         routes.MapGet("/members", ShowMembersAsync);
-        routes.MapPost("/members/{name}/suspend", (ConsoleRequest visit, string name) =>
-            ChangeAsync(visit, new SuspendHospital(name, visit.ReadReason()), "members"));
-        routes.MapPost("/members/{name}/resume", (ConsoleRequest visit, string name) =>
-            ChangeAsync(visit, new ResumeHospital(name), "members"));
+        routes.MapPost("/members/{name}/suspend", (ConsoleRequest request, string name) =>
+            ChangeAsync(request, new SuspendHospital(name, request.ReadReason()), "members"));
+        routes.MapPost("/members/{name}/resume", (ConsoleRequest request, string name) =>
+            ChangeAsync(request, new ResumeHospital(name), "members"));
         routes.MapGet("/audit", ShowTrailAsync);
     }
 
@@ -137,11 +136,11 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
 
     private async Task<IResult> ShowReportAsync(ConsoleRequest request, string job)
     {
-        var opened = await FetchResultAsync(request, job);
+        var decrypted = await FetchResultAsync(request, job);
         var study = await user.AskAsync<StudyDetails>(
-            new ShowStudy(opened.Evidence.Claim.Study.Plan.Name), request.CancellationToken);
-        var result = opened.RequireResult();
-        return request.ShowReport(ResultExport.FindOutdated(opened.Evidence, study) is { } outdated
+            new ShowStudy(decrypted.Evidence.Claim.Study.Plan.Name), request.CancellationToken);
+        var result = decrypted.RequireResult();
+        return request.ShowReport(ResultExport.FindOutdated(decrypted.Evidence, study) is { } outdated
             ? result.Warn(StudyFaults.ResultOutdated, outdated)
             : result);
     }
@@ -152,8 +151,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         var folder = Directory.CreateTempSubdirectory("fedactors-export-").FullName;
         try
         {
-            var quiet = new ProgressLog(_ => { }, clock);
-            await ResultExport.ExportAsync(user.Hub, job, folder, quiet, request.CancellationToken);
+            var silentLog = new ProgressLog(_ => { }, clock);
+            await ResultExport.ExportAsync(user.Hub, job, folder, silentLog, request.CancellationToken);
             var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
                 bufferSize: 1 << 16, FileOptions.DeleteOnClose);
             await ZipFile.CreateFromDirectoryAsync(folder, archive, request.CancellationToken);
@@ -184,16 +183,16 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         return request.Show<MembersPage>("Members", model);
     }
 
-    private async Task<IResult> ShowTrailAsync(ConsoleRequest visit, string? since, string? person)
+    private async Task<IResult> ShowTrailAsync(ConsoleRequest request, string? since, string? person)
     {
-        var request = new ListTrail(since is "" ? null : since, person is "" ? null : person);
-        var trail = await user.AskAsync<TrailListing>(request, visit.CancellationToken);
-        return visit.Show<TrailPage>("Who did what", new TrailPage.Model(request, trail.Entries));
+        var query = new ListTrail(since is "" ? null : since, person is "" ? null : person);
+        var trail = await user.AskAsync<TrailListing>(query, request.CancellationToken);
+        return request.Show<TrailPage>("Who did what", new TrailPage.Model(query, trail.Entries));
     }
 
-    private async Task<IResult> ChangeAsync(ConsoleRequest request, OperatorRequest change, string next)
+    private async Task<IResult> ChangeAsync(ConsoleRequest request, OperatorRequest change, string redirectPath)
     {
         await user.AskAsync<HubReply>(change, request.CancellationToken);
-        return request.GoTo(next);
+        return request.GoTo(redirectPath);
     }
 }

@@ -12,8 +12,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>Reads the keys of a job's analysis. <see cref="SettingReader"/> knows most of them from the analysis's
-/// record. This class adds the few types that have a form of their own, or that name a file.</summary>
+/// <summary>Reads the keys of a job's analysis. <see cref="SettingReader"/> reads most of them by reflection. This
+/// class adds the types that have special syntax or refer to a file.</summary>
 internal sealed class AnalysisSettingsReader
 {
     private const string StartKey = "start", FileKey = "file";
@@ -21,13 +21,14 @@ internal sealed class AnalysisSettingsReader
     private readonly SettingReader _records;
     private bool _startsFromJob;
 
-    public AnalysisSettingsReader(SettingReader records)
+    public AnalysisSettingsReader(SettingReader settingReader)
     {
-        _records = records;
-        records.ByHand[typeof(TargetSettings)] = new TargetSection(records).ReadTarget;
-        records.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) => ReadMetrics(evaluation.Section(key));
-        records.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
-        records.Complete = (record, section) => record switch
+        _records = settingReader;
+        settingReader.ByHand[typeof(TargetSettings)] = new TargetSection(settingReader).ReadTarget;
+        settingReader.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) =>
+            ReadMetrics(evaluation.Section(key));
+        settingReader.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
+        settingReader.Complete = (record, section) => record switch
         {
             IStartSection model => ReadModel(model, section),
             IFinishedSection model => ReadFinishedModel(model, section),
@@ -38,7 +39,7 @@ internal sealed class AnalysisSettingsReader
     /// <summary>The planned jobs that <c>model.from</c> can name before they have run.</summary>
     public ImmutableArray<CompiledJob> Planned { get; init; } = [];
 
-    /// <summary>The files that travel with the job.</summary>
+    /// <summary>The files that are attached to the job.</summary>
     public ImmutableArray<AttachedFile> Files { get; private set; } = [];
 
     /// <summary>The start weights; null if the job names no file with them.</summary>
@@ -129,7 +130,7 @@ internal sealed class AnalysisSettingsReader
         return model.WithScript(new TrainingScript(script.Run, settings));
     }
 
-    // The job gets the file's tensors. Its weights travel too, unless an earlier job gives them.
+    // Takes the tensor layout from the file. The weights are attached too, unless the job warm-starts from another job.
     private IStartSection ReadStart(IStartSection model, HoconReader section, string folder)
     {
         var text = section.Text(StartKey);
@@ -153,19 +154,19 @@ internal sealed class AnalysisSettingsReader
     {
         if (!section.Has(ModelFolder.Key))
             return model;
-        var earlier = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
-        Finished = earlier is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, earlier);
+        var sourceJob = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
+        Finished = sourceJob is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, sourceJob);
         Network = Finished.Model.Facts?.Network;
         if (Network is not null)
-            Attach(earlier?.Terms.FindFile(AttachedFile.Network)
+            Attach(sourceJob?.Terms.FindFile(AttachedFile.Network)
                 ?? AttachedFile.Of(AttachedFile.Network, Finished.Model.Graph));
         if (Finished.Model.Weights is { } weights)
             Keep(weights);
-        if (Finished.Model.Facts?.Script is not { } trained)
+        if (Finished.Model.Facts?.Script is not { } trainingScript)
             return model;
-        return earlier is null || section.Has(ScriptSection.RunKey)
+        return sourceJob is null || section.Has(ScriptSection.RunKey)
             ? ReadScript(model, section, new ScriptSection(section).Read())
-            : ReadScript(model, section, (trained.Run, [.. ScriptFiles.List(earlier.Terms)]));
+            : ReadScript(model, section, (trainingScript.Run, [.. ScriptFiles.List(sourceJob.Terms)]));
     }
 
     private void Keep(GlobalModel weights)

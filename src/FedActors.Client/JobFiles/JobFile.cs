@@ -101,7 +101,7 @@ public sealed class JobFile
     internal static JobFile OpenPlanned(JobText text, AnalysisCatalog catalog, StudyPlan study) =>
         new(text, catalog, study, isBeingPlanned: true);
 
-    /// <summary>The job as the file says it. Its analysis has not checked it yet.</summary>
+    /// <summary>Returns the parsed job. Its analysis has not validated it yet.</summary>
     /// <exception cref="FaultException">The keys have faults. The exception holds all of them.</exception>
     public JobContext Read() => _job ?? throw new FaultException(_faults);
 
@@ -110,10 +110,9 @@ public sealed class JobFile
     /// <exception cref="FaultException">The job has faults.</exception>
     public CompiledJob Compile() => CheckWithoutTable()?.Compiled ?? Read().Compile();
 
-    /// <summary>Builds the job's analysis, as each node will. Only a dictionary says which columns a job may use, and
-    /// only a table says which columns a pattern stands for. The column <c>hospital</c> needs a study or a table. If
-    /// the job lacks them, a training gets its outline, which
-    /// must not run. Any other job then gets null.</summary>
+    /// <summary>Builds the job's analysis, as each node will. That needs a dictionary for the columns, a table to
+    /// expand patterns, and a study or table for the column <c>hospital</c>. If any is missing, a training job returns
+    /// only its outline, which must not be run, and any other job returns null.</summary>
     /// <exception cref="FaultException">The job has faults.</exception>
     public AnalysisRun? CheckWithoutTable()
     {
@@ -152,7 +151,8 @@ public sealed class JobFile
         }
     }
 
-    /// <summary>Runs code whose faults name a key of the job, and adds this file to their place.</summary>
+    /// <summary>Runs a check, and prefixes this file's path to the location of each fault that names a job
+    /// key.</summary>
     public T NameInFaults<T>(Func<T> check)
     {
         try
@@ -161,10 +161,10 @@ public sealed class JobFile
         }
         catch (FaultException e)
         {
-            throw new FaultException(e.Faults.Select(AddFile));
+            throw new FaultException(e.Faults.Select(WithFile));
         }
 
-        Fault AddFile(Fault fault)
+        Fault WithFile(Fault fault)
         {
             var isKey = fault.Where == "job" || fault.Where.StartsWith("job.", StringComparison.Ordinal);
             var hasFile = fault.Where.StartsWith($"{Path}:", StringComparison.Ordinal);
@@ -172,7 +172,8 @@ public sealed class JobFile
         }
     }
 
-    /// <summary>A place on this machine for the job's script. It runs in the researcher's own Python.</summary>
+    /// <summary>Creates a local workspace for the job's script, which runs in the researcher's Python
+    /// environment.</summary>
     public ScriptWorkspace PlaceScript(string folder, Action<string> log) => new(
         folder, PythonEnvironment.FindLocal(), file => Read().Terms.FindFile(file.Name)?.FindContent()?.ToArray(), log);
 

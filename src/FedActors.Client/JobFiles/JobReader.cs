@@ -25,7 +25,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     public AnalysisSettingsReader Own =>
         field ??= new AnalysisSettingsReader(_records) { Planned = ListSourcesOfModel() };
 
-    /// <summary>Whether the job is about to join the plan of its study, which has the jobs before it.</summary>
+    /// <summary>Whether the job is being added to its study's plan. The plan then contains only the preceding
+    /// jobs.</summary>
     public bool IsBeingPlanned { get; init; }
 
     /// <summary>The keys below <c>job</c> that the file has, and that the command line has made useless.</summary>
@@ -40,7 +41,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     /// <returns>Null if the job has faults.</returns>
     public JobContext? Read()
     {
-        var known = faults.Count;
+        var earlierFaults = faults.Count;
         Analysis = ReadAnalysis();
         if (Analysis is not { } analysis)
             return null;
@@ -58,7 +59,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Participation),
         };
         _records.DefaultsOfChoice = (named, before) => analysis.ChooseDefaults(named, before, settings);
-        var own = Own.Read(analysis, job);
+        var analysisSettings = Own.Read(analysis, job);
 
         job.Section("data");
         ReportOffset(job, "offset", value => value);
@@ -66,25 +67,28 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         foreach (var section in _records.Sections)
             ReportUnknownKeys(section, analysis);
         HoconReader.ReportStrayKeys(config, "job", text.Path, faults, "akka", "fedactors");
-        // After another fault, the records hold values that nobody wrote.
-        if (faults.Count > known)
+        // After a fault, the records hold placeholder values, so further checks would mislead.
+        if (faults.Count > earlierFaults)
             return null;
 
         foreach (var file in Own.Files)
             terms = terms.Attach(file);
-        var context = new JobContext(terms, settings.WithOwn(own));
-        var all = analysis.ListIdleSettings(context).Concat(_records.KeysOfOtherOptions)
+        var context = new JobContext(terms, settings.WithOwn(analysisSettings));
+        var candidates = analysis.ListIdleSettings(context).Concat(_records.KeysOfOtherOptions)
             .Concat(UnusedSetting.ListForPrivacy(settings.Privacy));
-        Idle = [.. all.DistinctBy(idle => idle.Key)];
-        foreach (var idle in Idle)
-            CheckIdle(job, idle);
-        if (faults.Count > known)
+        Idle = [.. candidates.DistinctBy(unused => unused.Key)];
+        foreach (var unused in Idle)
+            CheckIdle(job, unused);
+        if (faults.Count > earlierFaults)
             return null;
         context = AddVariables(analysis.AddDefaults(context, IsGiven));
-        return Own.Finished is { PlannedJob: { } earlier } source ? source.Model.Conceal(context, earlier) : context;
+        return Own.Finished is { PlannedJob: { } sourceJob } source
+            ? source.Model.Conceal(context, sourceJob)
+            : context;
     }
 
-    // A planned job stays the same after its source has run. Any other job takes the model from a result.
+    // A planned job refers to its source job in the plan, so that its definition does not change once the source has
+    // run. An unplanned job reads the model from a result instead.
     private ImmutableArray<CompiledJob> ListSourcesOfModel()
     {
         var planned = study?.Jobs ?? [];
@@ -100,9 +104,10 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         try
         {
-            var tested = Own.Finished?.Model;
-            var variables = UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. tested?.Variables ?? []],
-                tested?.Facts?.Design.ListColumns() ?? []);
+            var evaluatedModel = Own.Finished?.Model;
+            var variables =
+                UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. evaluatedModel?.Variables ?? []],
+                evaluatedModel?.Facts?.Design.ListColumns() ?? []);
             return job with { Settings = job.Settings with { Variables = variables } };
         }
         // The job's analysis reports this fault.
@@ -112,28 +117,28 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         }
     }
 
-    private int ChooseMinimumCount(HoconReader job, int own)
+    private int ChooseMinimumCount(HoconReader job, int jobMinimum)
     {
         const string Key = "minimum-count";
         if (study is null)
-            return own;
-        if (own != study.MinimumCount && text.Given.HasPath($"job.{Key}") && !job.IsFaulty(Key))
+            return jobMinimum;
+        if (jobMinimum != study.MinimumCount && text.Given.HasPath($"job.{Key}") && !job.IsFaulty(Key))
             job.Report(JobFaults.JobBeyondStudy,
-                $"The job has {Key} = {own}, but its study has {study.MinimumCount}. No job can change it.", Key,
+                $"The job has {Key} = {jobMinimum}, but its study has {study.MinimumCount}. No job can change it.", Key,
                 $"Remove the key from the job. To change the number, set {Key} in the study.");
         return study.MinimumCount;
     }
 
     private NamedExpression? ReadPopulation(HoconReader job, string key)
     {
-        var known = DefinitionSection.ReadPopulations(job).AddRange(study?.Populations ?? []);
+        var populations = DefinitionSection.ReadPopulations(job).AddRange(study?.Populations ?? []);
         if (!job.Has(key))
             return null;
         var name = job.Text(key);
-        var population = known.FirstOrDefault(one => one.HasName(name));
+        var population = populations.FirstOrDefault(one => one.HasName(name));
         var fix = study is null
             ? "Define it in the job's section populations, or give the job its study with --study."
-            : $"The populations are: {string.Join(", ", known.Select(one => one.Name).DefaultIfEmpty("none"))}.";
+            : $"The populations are: {string.Join(", ", populations.Select(one => one.Name).DefaultIfEmpty("none"))}.";
         if (population is null && !job.IsFaulty(key))
             job.Report(InputFaults.UnknownName, $"There is no population '{UntrustedText.Safe(name)}'.", key, fix);
         return population;
@@ -213,12 +218,12 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     }
 
     // glm() and statsmodels take an offset as an argument.
-    private void ReportOffset(HoconReader job, string key, Func<string, string> writeOffset)
+    private void ReportOffset(HoconReader job, string key, Func<string, string> formatOffset)
     {
         var formula = text.Peek("formula");
         if (formula.Length == 0 || text.Peek(key).Length == 0)
             return;
-        var offset = writeOffset(job.Text(key));
+        var offset = formatOffset(job.Text(key));
         job.Report(InputFaults.UnknownKey, $"'{key}' is not a key, because an offset is a term of the formula.", key,
             $"Remove it. Write: {formula} + offset({offset})");
     }
@@ -250,20 +255,20 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         return owners.Contains(written.Length > 0 ? written : JobSettings.DefaultAnalysis);
     }
 
-    private void CheckIdle(HoconReader job, UnusedSetting idle)
+    private void CheckIdle(HoconReader job, UnusedSetting unused)
     {
-        if (!text.IsOverridden(idle.Key) && !text.IsWritten(idle.Key))
+        if (!text.IsOverridden(unused.Key) && !text.IsWritten(unused.Key))
             return;
-        if (_records.KeysAtDefault.Contains($"job.{idle.Key}"))
+        if (_records.KeysAtDefault.Contains($"job.{unused.Key}"))
             return;
-        if (!text.IsOverridden(idle.Key) && IsUsedWithoutOverrides(idle.Key))
-            ReplacedKeys.Add(idle.Key);
+        if (!text.IsOverridden(unused.Key) && IsUsedWithoutOverrides(unused.Key))
+            ReplacedKeys.Add(unused.Key);
         else
-            job.Report(InputFaults.NotAllowedTogether, $"{idle.Key} has no effect, because {idle.Reason}.",
-                idle.Key, $"Remove it, or {idle.Alternative}.");
+            job.Report(InputFaults.NotAllowedTogether, $"{unused.Key} has no effect, because {unused.Reason}.",
+                unused.Key, $"Remove it, or {unused.Alternative}.");
     }
 
-    private bool IsUsedWithoutOverrides(string key) => AsWritten?.Idle.Exists(idle => idle.Key == key) == false;
+    private bool IsUsedWithoutOverrides(string key) => AsWritten?.Idle.Exists(unused => unused.Key == key) == false;
 
     // Null if the command line sets nothing.
     private JobReader? AsWritten => field ??= ReadAsWritten();

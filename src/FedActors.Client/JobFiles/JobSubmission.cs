@@ -5,7 +5,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>A job as a researcher signs it for her study.</summary>
+/// <summary>A job that is compiled for a study, and ready to be signed.</summary>
 internal sealed record JobSubmission(CompiledJob Job)
 {
     /// <summary>The job's files with their contents. They stay if the hub's copy of the job replaces this one.

@@ -16,7 +16,7 @@ namespace FedActors.Client.JobFiles;
 /// the keys. A property that is such a record itself is a section.</summary>
 internal sealed class SettingReader
 {
-    /// <summary>Reads a property by hand.</summary>
+    /// <summary>Reads a property with custom code instead of reflection.</summary>
     /// <param name="section">The section of the property's record.</param>
     public delegate object? ReadByHand(HoconReader section, string key);
 
@@ -25,12 +25,12 @@ internal sealed class SettingReader
     private readonly List<HoconReader> _sections = [];
     private readonly NullabilityInfoContext _nullability = new();
 
-    /// <summary>The readers of the types that have a form of their own in a job file.</summary>
+    /// <summary>Custom readers for the types that have special syntax in a job file.</summary>
     public Dictionary<Type, ReadByHand> ByHand { get; } = [];
 
     /// <summary>Gives the defaults of a section that is a <see cref="SettingChoice"/>.</summary>
     /// <inheritdoc cref="Core.Steps.AnalysisKind.ChooseDefaults" path="/param"/>
-    public delegate object ChooseDefaults(object? named, object before);
+    public delegate object ChooseDefaults(object? selectedOption, object before);
 
     public ChooseDefaults? DefaultsOfChoice { get; set; }
 
@@ -43,7 +43,7 @@ internal sealed class SettingReader
     /// <inheritdoc cref="Core.Steps.AnalysisKind.ListChoices"/>
     public Func<string, ImmutableArray<string>> ListChoices { get; set; } = _ => [];
 
-    /// <summary>The paths of the keys that the file gives with their default. They change nothing.</summary>
+    /// <summary>The paths of the keys that the file sets to their default value.</summary>
     public HashSet<string> KeysAtDefault { get; } = [];
 
     /// <summary>The sections that were read. Several records can share one, so the caller reports their unknown keys.
@@ -67,9 +67,9 @@ internal sealed class SettingReader
         var record = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
         foreach (var field in fields.Where(field => field.Parameter is null))
         {
-            if (field.Setting?.OnlyFor is { } only
-                && !only.Split(" or ").Contains(kind ?? FindKind(fields, record)))
-                RefuseOtherKind(section, field.Key, only);
+            if (field.Setting?.OnlyFor is { } allowedKinds
+                && !allowedKinds.Split(" or ").Contains(kind ?? FindKind(fields, record)))
+                RefuseOtherKind(section, field.Key, allowedKinds);
             else if (SettingChoice.Find(field.Property.PropertyType) is { } choice)
                 field.Property.SetValue(record, ReadChoice(section.Section(field.Key), choice, record));
             else if (IsRead(section, field))
@@ -89,8 +89,8 @@ internal sealed class SettingReader
     {
         foreach (var field in SettingFields.Of(record.GetType()).Where(field => field.Setting is not null))
         {
-            var (value, usual) = (field.Property.GetValue(record), field.Property.GetValue(defaults));
-            if (StructuralComparisons.StructuralEqualityComparer.Equals(value, usual))
+            var (value, defaultValue) = (field.Property.GetValue(record), field.Property.GetValue(defaults));
+            if (StructuralComparisons.StructuralEqualityComparer.Equals(value, defaultValue))
                 KeysAtDefault.Add(Locate(section, field).PathOf(field.Key));
         }
     }
@@ -111,17 +111,20 @@ internal sealed class SettingReader
     {
         _sections.Add(section);
         var names = choice.Options.Select(option => option.Name).ToList();
-        var named = section.Has(choice.Key) ? choice.FindOption(ReadName(section, choice.Key, names))!.Create() : null;
-        var record = DefaultsOfChoice!(named, before);
+        var selectedOption = section.Has(choice.Key)
+            ? choice.FindOption(ReadName(section, choice.Key, names))!.Create()
+            : null;
+        var record = DefaultsOfChoice!(selectedOption, before);
         var fields = SettingFields.Of(record.GetType());
         foreach (var field in fields.Where(field => IsGiven(section, field)))
             field.Property.SetValue(record, ReadPlain(section, field));
 
-        var others = choice.Options.SelectMany(option => SettingFields.Of(option.Type)).DistinctBy(field => field.Key);
+        var allOptionFields = choice.Options.SelectMany(option => SettingFields.Of(option.Type))
+            .DistinctBy(field => field.Key);
         var path = section.PathOf()["job.".Length..];
-        foreach (var field in others.ExceptBy(fields.Select(own => own.Key), other => other.Key))
+        foreach (var field in allOptionFields.ExceptBy(fields.Select(selected => selected.Key), other => other.Key))
         {
-            // A command line can replace the option. The value must be sound all the same.
+            // The command line may have switched to another option. The value is still validated.
             if (IsGiven(section, field))
                 ReadPlain(section, field);
             var owners = string.Join(" or ", choice.ListOwners(field.Key));
@@ -170,8 +173,8 @@ internal sealed class SettingReader
     {
         if (field.Setting?.Default is not { } text)
             return field.Parameter!.HasDefaultValue ? field.Parameter.DefaultValue : null;
-        var written = HoconFile.Parse($"default {{ {field.Key} = {text} }}", "a default");
-        return ReadPlain(HoconReader.Of(written, "default", "a default", []), field);
+        var defaultConfig = HoconFile.Parse($"default {{ {field.Key} = {text} }}", "a default");
+        return ReadPlain(HoconReader.Of(defaultConfig, "default", "a default", []), field);
     }
 
     private object? ReadValue(HoconReader section, SettingField field)
@@ -267,8 +270,9 @@ internal sealed class SettingReader
             : [.. section.Items(key).Select(one => ReadSingle(one, key, item, setting))];
         var array = Array.CreateInstance(item, items.Count);
         items.ToArray().CopyTo(array, 0);
-        var wrap = typeof(ImmutableCollectionsMarshal).GetMethod(nameof(ImmutableCollectionsMarshal.AsImmutableArray))!;
-        return wrap.MakeGenericMethod(item).Invoke(null, [array])!;
+        var asImmutableArray = typeof(ImmutableCollectionsMarshal)
+            .GetMethod(nameof(ImmutableCollectionsMarshal.AsImmutableArray))!;
+        return asImmutableArray.MakeGenericMethod(item).Invoke(null, [array])!;
     }
 
     private static IReadOnlyList<HoconReader> ListSections(HoconReader section, string key)

@@ -23,14 +23,14 @@ public static class StudyFile
 
     /// <summary>Reads the study, and the files of its planned jobs.</summary>
     /// <param name="catalog">Null for the built-in analyses.</param>
-    /// <param name="note">Is told of each job that tests the model of a simulation.</param>
+    /// <param name="onNote">Is told of each job that tests the model of a simulation.</param>
     /// <exception cref="FaultException">A file has faults. The exception holds all faults of that file.</exception>
-    public static StudyPlan Read(string path, AnalysisCatalog? catalog = null, Action<string>? note = null)
+    public static StudyPlan Read(string path, AnalysisCatalog? catalog = null, Action<string>? onNote = null)
     {
         var plan = ReadWithoutJobs(path);
         var compiler = new PlanCompiler(plan, catalog ?? AnalysisCatalog.BuiltIn)
         {
-            OnSimulatedModel = fault => note?.Invoke(fault.What),
+            OnSimulatedModel = fault => onNote?.Invoke(fault.What),
         };
         var entries = compiler.Compile([.. ListJobFiles(path)!.Select(JobSource.Read)]);
         return plan with { Jobs = [.. entries.Select(entry => entry.Job)] };
@@ -107,7 +107,7 @@ public static class StudyFile
         }
         catch (FaultException)
         {
-            // A faulty job fails when its turn comes, and stops no other.
+            // A faulty job fails when it is run, and does not stop the other jobs.
             return paths;
         }
     }
@@ -139,12 +139,12 @@ public static class StudyFile
     private static DateOnly ReadDay(HoconReader study, string key)
     {
         var text = study.Text(key);
-        var isDay = DateOnly.TryParseExact(
-            text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day);
-        if (!isDay && !study.IsFaulty(key))
+        var isDate = DateOnly.TryParseExact(
+            text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date);
+        if (!isDate && !study.IsFaulty(key))
             study.Report(
                 InputFaults.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
-        return day;
+        return date;
     }
 
     private static int ReadMinimumCount(HoconReader study) => study.Has("minimum-count")

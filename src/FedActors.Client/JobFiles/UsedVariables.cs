@@ -9,28 +9,30 @@ using FedActors.Tables.Formulas;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>Chooses the variables that a job carries. It takes only those of its study that it names. So a job stays
-/// the same when an amendment adds a variable.</summary>
+/// <summary>Selects the derived variables that a job carries. It inherits only the study's variables that it
+/// references, so an amendment that adds a variable does not change the job.</summary>
 internal static partial class UsedVariables
 {
-    /// <param name="inherited">Those of the study, and of the model that the job tests.</param>
-    /// <param name="tested">The columns of that model.</param>
+    /// <param name="inherited">The variables of the study, and of the model that the job evaluates.</param>
+    /// <param name="modelColumns">The columns of that model.</param>
     public static ImmutableArray<NamedExpression> List(
-        JobContext job, AnalysisCatalog catalog, IEnumerable<NamedExpression> inherited, IEnumerable<string> tested)
+        JobContext job, AnalysisCatalog catalog, IEnumerable<NamedExpression> inherited,
+        IEnumerable<string> modelColumns)
     {
-        var own = job.Settings.Variables.AddRange(ListUnnamed(job, catalog));
-        var texts = ListTexts(job.Settings.Own).Concat(job.Conditions).Concat(own.Select(variable => variable.Is));
-        var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text)).Concat(tested)
+        var jobVariables = job.Settings.Variables.AddRange(ListUnnamed(job, catalog));
+        var texts = ListTexts(job.Settings.Own).Concat(job.Conditions)
+            .Concat(jobVariables.Select(variable => variable.Is));
+        var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text)).Concat(modelColumns)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var used = new List<NamedExpression>();
+        var usedVariables = new List<NamedExpression>();
 
-        // A variable can only use earlier ones.
+        // A variable can only reference earlier variables, so one backward pass finds all dependencies.
         foreach (var variable in inherited.Reverse().Where(variable => names.Contains(variable.Name)))
         {
-            used.Insert(0, variable);
+            usedVariables.Insert(0, variable);
             names.UnionWith(ExpressionText.ListNames(variable.Is));
         }
-        return [.. used.Concat(own).Distinct()];
+        return [.. usedVariables.Concat(jobVariables).Distinct()];
     }
 
     // An input such as I(weight < 2500) is a variable with its text as its name.
@@ -51,6 +53,7 @@ internal static partial class UsedVariables
         _ => [],
     };
 
+    // A whole text that is a function call: log(crp), I(weight < 2500).
     [GeneratedRegex(@"^[A-Za-z][\w.]*\(.*\)$")]
     private static partial Regex Call();
 }

@@ -12,7 +12,7 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Notebooks;
 
-/// <summary>Makes up patients for Python and R, and predicts for theirs.</summary>
+/// <summary>Generates mock patients, and predicts for data frames, on behalf of the Python and R packages.</summary>
 public static class NotebookPatients
 {
     /// <summary>The patients of <see cref="MockPatients"/>. A code for a missing value is a missing value.</summary>
@@ -51,11 +51,13 @@ public static class NotebookPatients
         var model = ResultFolder.ReadModel(folder);
         if (model.Facts.Script is not null)
         {
-            var numbers = await new ScriptPredictor(request, model, result.Hospitals).PredictAsync(cancellationToken);
-            return [.. ListColumns(model.Facts, numbers)];
+            var predictions = await new ScriptPredictor(request, model, result.Hospitals)
+                .PredictAsync(cancellationToken);
+            return [.. ListColumns(model.Facts, predictions)];
         }
         var patients = new TablePredictor(model, frame.ToSource(), [], readsTarget: false, cancellationToken);
-        // The notebook has shown the warnings of a regression. Of any Cox model, its users expect a relative hazard.
+        // The notebook has already shown a regression's warnings. Every Cox model is treated as a regression, because
+        // users of R and Python expect a relative hazard from it.
         var isRegression = result.WeightsSha256 is null || model.Facts.Outcome == OutcomeKind.Survival;
         foreach (var note in isRegression ? patients.Concerns : patients.Notes)
             progress.Note(note);
@@ -68,20 +70,22 @@ public static class NotebookPatients
             return [response];
         var link = model.PredictLink(patients.Table);
         if (model.Facts.Outcome == OutcomeKind.Survival)
-            response = new NotebookColumn("response", [.. link.Select(object (score) => Math.Exp(score))]);
+            response =
+                new NotebookColumn("response", [.. link.Select(object (linearPredictor) => Math.Exp(linearPredictor))]);
         return [new("link", [.. link.Cast<object>()]), response, .. patients.Risks.Select(ToColumn)];
     }
 
     private static NotebookColumn ToColumn(RisksUntil risks) =>
         new($"p:{NumberText.Of(risks.Time)}", [.. risks.Risks.Cast<object>()]);
 
-    private static IEnumerable<NotebookColumn> ListColumns(ModelMetadata model, double[] numbers)
+    private static IEnumerable<NotebookColumn> ListColumns(ModelMetadata model, double[] predictions)
     {
         if (model.Outcome != OutcomeKind.Labels)
-            yield return new NotebookColumn("response", TablePredictor.ListAnswers(model, numbers));
+            yield return new NotebookColumn("response", TablePredictor.ListAnswers(model, predictions));
         foreach (var (k, name) in model.Classes.Index())
         {
-            var probabilities = numbers.Chunk(model.Classes.Length).Select(object (own) => own[k]);
+            var probabilities = predictions.Chunk(model.Classes.Length)
+                .Select(object (rowProbabilities) => rowProbabilities[k]);
             yield return new NotebookColumn($"p:{name}", [.. probabilities]);
         }
     }

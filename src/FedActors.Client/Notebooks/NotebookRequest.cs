@@ -33,11 +33,11 @@ public sealed record NotebookRequest
     /// <inheritdoc cref="DataFrame.Folder"/>
     public string? Files { get; init; }
 
-    /// <summary>In a simulation, it replaces the job's own. If the job has none, an object amends the draft. For
-    /// <c>write</c>, it replaces the hospitals'.</summary>
+    /// <summary>In a simulation, replaces the job's dictionary; if the job has none, an object amends the inferred
+    /// draft. For <c>write</c>, replaces the hospitals' dictionary.</summary>
     public JsonNode? Dictionary { get; init; }
 
-    /// <summary>What a study would give to all jobs of a simulation.</summary>
+    /// <summary>Definitions that a simulation's job inherits, as it would from a study.</summary>
     public JsonObject? Variables { get; init; }
 
     /// <inheritdoc cref="Variables"/>
@@ -83,7 +83,9 @@ public sealed record NotebookRequest
         var faults = new List<Fault>();
         var section = HoconReader.Of(
             HoconFile.Parse(text, HoconReader.Notebook), StudyFile.Key, HoconReader.Notebook, faults);
-        var study = new StudyPlan("", "", "", Ends: default, People: [], Hospitals: [], "", Columns: [], Jobs: [])
+        var study = new StudyPlan(
+            Name: "", Purpose: "", Ethics: "", Ends: default, People: [], Hospitals: [], Dataset: "", Columns: [],
+            Jobs: [])
         {
             Variables = DefinitionSection.ReadVariables(section),
             Populations = DefinitionSection.ReadPopulations(section),

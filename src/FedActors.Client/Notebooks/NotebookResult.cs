@@ -9,7 +9,8 @@ using FedActors.Reports.Plots;
 
 namespace FedActors.Client.Notebooks;
 
-/// <summary>A result, in the forms that Python and R show. So neither package computes or words anything.</summary>
+/// <summary>A result, prepared for display in Python and R, so that neither package has to compute or format
+/// anything.</summary>
 /// <param name="Folder">The absolute path of its files.</param>
 public sealed record NotebookResult(JobResult Result, string Folder)
 {

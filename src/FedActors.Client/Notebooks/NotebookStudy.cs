@@ -27,14 +27,17 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         var plan = study.Plan;
         var source = NotebookRequest.ReadJob(request.Job);
         var columns = source.Has(DictionaryFile.Key) ? [] : await FetchColumnsAsync(plan, cancellationToken);
-        var complete = PlanCompiler.Complete(source, columns);
-        var submission = await _researcher.PrepareAsync(complete, study, cancellationToken);
+        var completedSource = PlanCompiler.Complete(source, columns);
+        var submission = await _researcher.PrepareAsync(completedSource, study, cancellationToken);
         var job = PlanCompiler.Trim(submission.Job, source, plan);
-        var named = ContentBasedName.Give(job);
+        var namedJob = ContentBasedName.Give(job);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
-        var wasAsked = job.Terms.Name == ContentBasedName.None
-            && study.FindSubmission(named) is { } earlier && study.MayHaveBegun(earlier);
-        job = wasAsked ? named : ContentBasedName.FindPlanned(OutlineModel(job, complete, source, plan), plan) ?? named;
+        var mayHaveRun = job.Terms.Name == ContentBasedName.None
+            && study.FindSubmission(namedJob) is { } earlier && study.MayHaveBegun(earlier);
+        var planned = mayHaveRun
+            ? null
+            : ContentBasedName.FindPlanned(OutlineModel(job, completedSource, source, plan), plan);
+        job = planned ?? namedJob;
         return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancellationToken))
             .Document;
     }
@@ -64,18 +67,18 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     public async Task<StudyDetails> ProposeAsync(NotebookRequest request, CancellationToken cancellationToken)
     {
         var plan = request.Study is JsonValue path
-            ? StudyFile.Read($"{path}", note: progress.Note)
+            ? StudyFile.Read($"{path}", onNote: progress.Note)
             : await CompileAsync(request, cancellationToken);
         var signed = request.Reason is { } reason
             ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancellationToken)
             : _researcher.Sign(plan);
         var reply = await OperatorClient.AnswerAsync(hub, signed, cancellationToken);
-        if (reply.Mark is { } mark)
-            progress.Note(mark);
+        if (reply.Mark is { } notice)
+            progress.Note(notice);
         return (StudyDetails)reply.Document;
     }
 
-    /// <summary>Answers for a study that the hub has, or for the plan of a new one.</summary>
+    /// <summary>Describes the network's inputs, for a study at the hub or for the draft of a new study.</summary>
     public async Task<object> DescribeAsync(NotebookNetworkInputs terms, CancellationToken cancellationToken)
     {
         var plan = terms.Request.Study is JsonValue name
@@ -96,15 +99,17 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         return hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancellationToken));
     }
 
-    // A planned test knew only the job of its model. To compare with it, this test must forget that job's result.
-    private static CompiledJob OutlineModel(CompiledJob job, JobSource complete, JobSource source, StudyPlan plan)
+    // A planned evaluation refers to its model by the name of the source job, not by a result. This rewrites the job in
+    // the same way, so that it can be compared with the plan.
+    private static CompiledJob OutlineModel(
+        CompiledJob job, JobSource completedSource, JobSource source, StudyPlan plan)
     {
-        if (job.Terms.StartFrom is not { } origin || source.FindModel().Length == 0)
+        if (job.Terms.StartFrom is not { } sourceJob || source.FindModel().Length == 0)
             return job;
-        var isPlanned = plan.Jobs.Any(planned => planned.Terms.Name == origin);
-        if (!isPlanned || !plan.Jobs.Any(planned => planned.Terms.StartFrom == origin))
+        var isPlanned = plan.Jobs.Any(planned => planned.Terms.Name == sourceJob);
+        if (!isPlanned || !plan.Jobs.Any(planned => planned.Terms.StartFrom == sourceJob))
             return job;
-        var linked = complete.Set(JobSource.ModelKey, HoconWriter.WriteText(origin));
+        var linked = completedSource.Set(JobSource.ModelKey, HoconWriter.WriteText(sourceJob));
         var file = linked.OpenPlanned(plan, AnalysisCatalog.BuiltIn);
         return PlanCompiler.Trim(JobSubmission.Prepare(file, plan).Job, source, plan);
     }

@@ -4,11 +4,11 @@ using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Notebooks;
 
-/// <summary>Writes the settings of a notebook as a file. R cannot tell a value from a list with one value, but a file
-/// must. Only the reader of a key knows whether it is a list, so this class asks that reader.</summary>
+/// <summary>Formats a notebook's settings as HOCON. R cannot distinguish a scalar from a list of one element, but HOCON
+/// does. So this class parses the text, wraps each scalar that the parser rejects in a list, and tries again.</summary>
 internal static class SettingsFile
 {
-    /// <summary>The name of the file while it is tried.</summary>
+    /// <summary>The file name that faults show during these trial parses.</summary>
     public const string Draft = "draft";
 
     /// <param name="read">Reads a text under the name <see cref="Draft"/>, and throws its faults.</param>

@@ -21,7 +21,7 @@ public sealed class StudyDraft
     private readonly Dictionary<string, JsonNode?> _keys;
     private readonly List<JobSource> _jobs;
 
-    /// <param name="person">Stands for the study's people, if it names none. May be null.</param>
+    /// <param name="person">The default for the study's people, if it lists none. May be null.</param>
     /// <exception cref="FaultException">The study has faults.</exception>
     public StudyDraft(JsonNode? study, string? person)
     {
@@ -70,7 +70,7 @@ public sealed class StudyDraft
         return path;
     }
 
-    // An object gives each job its name.
+    // The jobs are a list, a single job, or an object whose keys are the job names.
     private static IEnumerable<JobSource> ListJobs(JsonNode? jobs) => jobs switch
     {
         null => [],
@@ -80,7 +80,8 @@ public sealed class StudyDraft
         _ => [NotebookRequest.ReadJob(jobs)],
     };
 
-    // A person may have edited an earlier file. The same call again changes nothing.
+    // Never overwrites a file with different content, because the user may have edited it. Repeating the same call is
+    // harmless.
     private static void WriteAll(string folder, Dictionary<string, string> files)
     {
         var texts = files.ToDictionary(file => Path.Combine(folder, file.Key), file => file.Value);
@@ -108,10 +109,10 @@ public sealed class StudyDraft
         keys["name"] = job.Terms.Name;
         keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
         ScriptSection.FixFolder(keys["model"], source.Path);
-        var written = SettingsFile.Write("job", keys,
+        var jobText = SettingsFile.Write("job", keys,
             text => JobSubmission.Prepare(new JobSource(text, SettingsFile.Draft).Open(plan), plan));
         if (keys["model"] is not JsonObject model || model["file"] is not { } network)
-            return written;
+            return jobText;
 
         // The folder gets the network too. Its name follows from its content, so it replaces no other.
         var content = File.ReadAllBytes($"{network}");
@@ -124,7 +125,8 @@ public sealed class StudyDraft
     private StudyPlan AddJobs(List<PlanCompiler.Entry> entries) =>
         WithoutJobs with { Jobs = [.. entries.Select(entry => entry.Job)] };
 
-    // A notebook tries each call in a simulation first. So a simulated model in its plan is an oversight.
+    // Notebook users try each call in a simulation first. So a plan that refers to a simulated model is treated as a
+    // mistake.
     private List<PlanCompiler.Entry> CompileJobs(ImmutableArray<DeclaredColumn> columns)
     {
         var compiler = new PlanCompiler(WithoutJobs, AnalysisCatalog.BuiltIn)

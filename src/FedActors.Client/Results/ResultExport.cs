@@ -18,36 +18,39 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
 
     /// <summary>Fetches a job's result from the hub, decrypts and checks it, and writes its files into a folder.
     /// </summary>
-    /// <returns>If a hospital has replaced its data since, the result has a warning that no file of it has.</returns>
+    /// <returns>The result. If a hospital has since replaced its data, it has an extra warning, which the signed result
+    /// does not contain.</returns>
     /// <exception cref="FaultException">The job has no result, or as for <see cref="Write"/>.</exception>
     public static async Task<JobResult> ExportAsync(
         HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancellationToken)
     {
         new ResultFolder(folder).ProtectSimulation();
-        var opened = await OperatorClient.FetchResultAsync(hub, job, cancellationToken);
-        var result = opened.RequireResult();
+        var decrypted = await OperatorClient.FetchResultAsync(hub, job, cancellationToken);
+        var result = decrypted.RequireResult();
         GlobalModel? weights = null;
         if (result.WeightsSha256 is not null)
         {
             var download = progress.FollowTransfer("Downloading the trained model");
-            weights = await OperatorClient.FetchWeightsAsync(hub, opened, download, cancellationToken);
+            weights = await OperatorClient.FetchWeightsAsync(hub, decrypted, download, cancellationToken);
         }
         var study =
-            (await OperatorClient.FetchStudyAsync(hub, opened.Evidence.Claim.Study.Plan.Name, cancellationToken)).Shown;
-        var export = new ResultExport(opened.Outcome.Result!, weights, opened.Evidence);
-        var terms = opened.Evidence.Claim.Job.Job.Terms;
+            (await OperatorClient.FetchStudyAsync(hub, decrypted.Evidence.Claim.Study.Plan.Name, cancellationToken))
+                .Shown;
+        var export = new ResultExport(decrypted.Outcome.Result!, weights, decrypted.Evidence);
+        var terms = decrypted.Evidence.Claim.Job.Job.Terms;
         if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
         {
             var graph = await OperatorClient.FetchFileAsync(hub, terms.Study, network, cancellationToken);
             export = export with { Graph = graph.AsMemory() };
         }
         export.Write(folder, progress);
-        var outdated = FindOutdated(opened.Evidence, study);
-        new ResultFolder(folder).MarkOutdated(outdated);
-        if (ListUnheard(opened.Evidence, study) is [_, ..] unheard)
-            progress.Note($"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unheard)} cannot be asked now, and "
+        var outdatedWarning = FindOutdated(decrypted.Evidence, study);
+        new ResultFolder(folder).MarkOutdated(outdatedWarning);
+        if (ListUnheard(decrypted.Evidence, study) is [_, ..] unreachable)
+            progress.Note(
+                $"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unreachable)} cannot be asked now, and "
                 + "may have replaced the data of this result.");
-        return outdated is null ? result : result.Warn(StudyFaults.ResultOutdated, outdated);
+        return outdatedWarning is null ? result : result.Warn(StudyFaults.ResultOutdated, outdatedWarning);
     }
 
     /// <summary>Says who has replaced the data of a result; null if nobody has.</summary>
@@ -60,7 +63,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             + "newer results. 'job run' repeats a planned job without noise by itself. Give any other job a new name.";
     }
 
-    // An ended study gets no new data.
+    // Returns the result's hospitals that cannot confirm their current snapshot. Empty for a retracted study, whose
+    // data can no longer change.
     private static List<string> ListUnheard(ResultEvidence evidence, StudyDetails study) =>
     [
         .. study.Hospitals.Where(one => (one.Away || one.Use is null) && !study.Signed.Plan.IsRetracted)
@@ -76,13 +80,13 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         files.WriteExport(JobResult.Parse(Result), Weights, Evidence, Graph);
 
         // Nobody signs the reason for a missing signature, so only the terminal shows it.
-        var unsigned = Evidence.Answers.Where(answer => answer.Verdict == ResultVerdict.Unsigned).ToList();
-        var signed = Evidence with { Answers = Evidence.Answers.RemoveRange(unsigned) };
-        files.WriteSignatures(Result, new SignatureFile(signed));
+        var unsignedAnswers = Evidence.Answers.Where(answer => answer.Verdict == ResultVerdict.Unsigned).ToList();
+        var signedEvidence = Evidence with { Answers = Evidence.Answers.RemoveRange(unsignedAnswers) };
+        files.WriteSignatures(Result, new SignatureFile(signedEvidence));
         if (Evidence.FindDispute() is { } dispute)
             throw new FaultException(dispute with { Where = folder });
 
-        foreach (var answer in unsigned)
+        foreach (var answer in unsignedAnswers)
             progress.Note(UntrustedText.Safe($"{answer.Hospital} has not signed the result. {answer.Detail}"));
         progress.Detail($"note: Anybody can check the result of {Evidence.Claim.Job.Job.Terms.FullName} offline: "
             + $"fedactors result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");

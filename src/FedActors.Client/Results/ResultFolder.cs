@@ -83,15 +83,15 @@ public sealed class ResultFolder(string path)
     public void WriteResult(JobResult result)
     {
         var tables = CsvTables.List(result).ToDictionary(CsvTables.NameFile);
-        var earlier = ListOwnFiles(withModel: result.WeightsSha256 is null);
+        var previousFiles = ListOwnFiles(withModel: result.WeightsSha256 is null);
         foreach (var (name, table) in tables)
         {
-            if (File.Exists(Locate(name)) && !earlier.Contains(name) && !Holds(table))
+            if (File.Exists(Locate(name)) && !previousFiles.Contains(name) && !Holds(table))
                 throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                     $"The folder holds '{name}', which is not from a result.", path,
                     "Give another folder with --out."));
         }
-        earlier.ForEach(name => TryDelete(Locate(name)));
+        previousFiles.ForEach(name => TryDelete(Locate(name)));
         TryDelete(Locate(SignatureFile.Name));
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)
@@ -253,7 +253,7 @@ public sealed class ResultFolder(string path)
         return $"{evidence.DescribeData()} {status}";
     }
 
-    // The folder may also hold the user's data under a table's name. Our own file begins with the table's columns.
+    // A user's file may have the same name as a result table. A file counts as the table's only if its header matches.
     private bool Holds(ResultTable table)
     {
         var name = CsvTables.NameFile(table);
@@ -355,7 +355,7 @@ public sealed class ResultFolder(string path)
         }
     }
 
-    private FaultException Unreadable(string name, string why) => new(new Fault(
-        DescribeFaults.ResultUnreadable, $"The results of a finished run cannot be read: {why}.",
+    private FaultException Unreadable(string name, string reason) => new(new Fault(
+        DescribeFaults.ResultUnreadable, $"The results of a finished run cannot be read: {reason}.",
         Locate(name), "Choose another folder with --out, or start over with --fresh."));
 }

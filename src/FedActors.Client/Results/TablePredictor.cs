@@ -19,10 +19,10 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;
 
-/// <summary>The risk of each row until one time. NaN if the model has no answer.</summary>
+/// <summary>Each row's risk of the event by a given time. NaN if the model cannot predict the row.</summary>
 public sealed record RisksUntil(double Time, double[] Risks);
 
-/// <summary>A trained model, applied to a person's own table.</summary>
+/// <summary>Applies a trained model to a user's local table.</summary>
 public sealed class TablePredictor
 {
     private const string AnswerColumn = "prediction";
@@ -52,19 +52,14 @@ public sealed class TablePredictor
         var computed = model.Design.FillsMissing
             ? new StoredVariables(model.Design.Variables, inputs).ListSources(model.Design.Inputs).Entries
             : inputs;
-        var ofTarget = model.Variables.ListSources(_needed).Entries;
-        var sources = new DataDictionary(computed.UnionBy(ofTarget, column => column.Name));
+        var variableSources = model.Variables.ListSources(_needed).Entries;
+        var sources = new DataDictionary(computed.UnionBy(variableSources, column => column.Name));
         _needed.UnionWith(sources.Entries.Select(column => column.Name));
 
         var table = Read(source);
-        if (new EncoderCheck(table).FindFaults(model.Facts.Encoders, source).ToList() is [_, ..] foreign)
-            throw new FaultException(foreign);
-        // A column with F alone looks like false, and one with 1 alone like a number.
-        var categories = inputs.Concat(ofTarget).Where(one => one.Type == ColumnType.Category).Select(one => one.Name);
-        var misread = categories.Distinct().Select(table.Find).OfType<Column>().Where(column => !column.IsText)
-            .Select(column => column.Name).ToList();
-        if (misread.Count > 0 && AreRead("read_csv"))
-            table = ReadWith($"types = {TableFiles.WriteAsText(misread)}");
+        if (new EncoderCheck(table).FindFaults(model.Facts.Encoders, source).ToList() is [_, ..] encoderFaults)
+            throw new FaultException(encoderFaults);
+        table = RereadCategoriesAsText(table, inputs.Concat(variableSources));
         if (TableRules.FindMissing(sources.Entries.Select(column => column.Name), table) is { } missing)
             throw new FaultException(missing with { Where = "the new patients" });
         if (!sources.Entries.IsEmpty)
@@ -77,7 +72,7 @@ public sealed class TablePredictor
         Notes = [.. model.Notes, .. ListAdvice(table), .. Concerns];
     }
 
-    /// <summary>With values as the model knows them.</summary>
+    /// <summary>The input table, with values converted to the model's spelling.</summary>
     public Table Table { get; }
 
     /// <summary>As <see cref="TrainedModel.Predict"/> gives them.</summary>
@@ -95,9 +90,20 @@ public sealed class TablePredictor
     /// <summary>Those of the <see cref="Notes"/> that concern single rows.</summary>
     public ImmutableArray<string> Concerns { get; }
 
-    /// <summary>For each row: the number, or the name of the class. Null if the model has no answer.
-    /// Of several risks, this is the one until the last time.</summary>
+    /// <summary>Returns each row's prediction: a number, a class name, or null if the model cannot predict the row. For
+    /// a survival model, it is the risk at the last time.</summary>
     public object?[] ListAnswers() => ListAnswers(_model.Facts, Risks is [.., var last] ? last.Risks : Numbers);
+
+    // Type inference reads a column with only F as boolean, and a column with only 1 as a number.
+    private Table RereadCategoriesAsText(Table table, IEnumerable<DeclaredColumn> columns)
+    {
+        var categories = columns.Where(one => one.Type == ColumnType.Category).Select(one => one.Name);
+        var misread = categories.Distinct().Select(table.Find).OfType<Column>().Where(column => !column.IsText)
+            .Select(column => column.Name).ToList();
+        if (misread.Count > 0 && AreRead("read_csv"))
+            return ReadWith($"types = {TableFiles.WriteAsText(misread)}");
+        return table;
+    }
 
     private static List<RisksUntil> SplitRisks(BaselineHazard baseline, IEnumerable<double> risks)
     {
@@ -109,10 +115,10 @@ public sealed class TablePredictor
     internal static object?[] ListAnswers(ModelMetadata model, double[] numbers)
     {
         if (model.Outcome != OutcomeKind.Class)
-            return [.. numbers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
+            return [.. numbers.Select(prediction => double.IsNaN(prediction) ? null : (object)prediction)];
         var classes = model.Classes;
         return [.. numbers.Chunk(classes.Length)
-            .Select(own => own.Any(double.IsNaN) ? null : classes[Predictions.FindMostProbable(own)])];
+            .Select(values => values.Any(double.IsNaN) ? null : classes[Predictions.FindMostProbable(values)])];
     }
 
     /// <summary>Repeats the person's table with one more column. Several times add a column for each.</summary>
@@ -127,8 +133,8 @@ public sealed class TablePredictor
         WriteCsv(file, table);
     }
 
-    /// <summary>Checks the columns of expressions. A formula holds beyond the range of its patients, although nothing
-    /// has tested it there. So such values only give one of the table's notes.</summary>
+    /// <summary>Validates the columns that expressions read. A value outside the declared range only adds a note,
+    /// because the model can extrapolate.</summary>
     /// <exception cref="FaultException">A value breaks another part of its declaration.</exception>
     private static Table CheckWithoutRanges(Table table, DataDictionary needed, PatientSource source)
     {
@@ -136,14 +142,14 @@ public sealed class TablePredictor
         table = new DictionaryCheck(table, source).Apply(unbounded);
         var check = new DictionaryCheck(table, source);
         var notes = needed.Entries.Where(column => !check.Passes(column)).Select(column =>
-            $"'{column.Name}' leaves its range of {Write(column.Minimum)} to {Write(column.Maximum)}. "
+            $"'{column.Name}' leaves its range of {FormatBound(column.Minimum)} to {FormatBound(column.Maximum)}. "
             + "These predictions extrapolate. Check the unit.");
         return table with { Notes = [.. table.Notes, .. notes] };
 
-        static string Write(double? end) => end is { } number ? NumberText.Of(number) : "any number";
+        static string FormatBound(double? end) => end is { } number ? NumberText.Of(number) : "any number";
     }
 
-    // A column of the person may have a variable's name, and another meaning.
+    // A derived variable replaces a user's column of the same name, which may mean something else.
     private Table AddVariables(Table table, Table declared)
     {
         var variables = _model.Variables.Compute(_needed, declared);
@@ -158,17 +164,18 @@ public sealed class TablePredictor
     private void WriteCsv(TextWriter writer, Table table)
     {
         using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
-        var added = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
+        var addedColumns = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
         foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
-            added[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Facts, risks);
-        added[AnswerColumn] = ListAnswers();
+            addedColumns[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Facts, risks);
+        addedColumns[AnswerColumn] = ListAnswers();
         // The table can be the result of an earlier prediction.
-        var columns = table.Columns.RemoveAll(one => added.ContainsKey(one.Name));
-        csv.WriteRecord(columns.Select(column => column.Name).Concat(added.Keys).ToArray());
+        var columns = table.Columns.RemoveAll(one => addedColumns.ContainsKey(one.Name));
+        csv.WriteRecord(columns.Select(column => column.Name).Concat(addedColumns.Keys).ToArray());
         for (var row = 0; row < table.Rows; row++)
         {
-            var answers = added.Values.Select(own => Convert.ToString(own[row], CultureInfo.InvariantCulture)!);
-            csv.WriteRecord(columns.Select(column => column.Text(row) ?? "").Concat(answers).ToArray());
+            var predictions =
+                addedColumns.Values.Select(values => Convert.ToString(values[row], CultureInfo.InvariantCulture)!);
+            csv.WriteRecord(columns.Select(column => column.Text(row) ?? "").Concat(predictions).ToArray());
         }
     }
 
@@ -207,7 +214,7 @@ public sealed class TablePredictor
 
     private Table ReadWith(string options)
     {
-        var from = TableFiles.WriteReading([.. _files.Select(Path.GetFullPath)], marks: [], options);
+        var from = TableFiles.WriteReading([.. _files.Select(Path.GetFullPath)], missingMarkers: [], options);
         return Read(TableFiles.ChooseSource([], $"SELECT * FROM {from}"));
     }
 

@@ -17,9 +17,8 @@ using FedActors.Runtime.Storage;
 
 namespace FedActors.Client.Signing;
 
-/// <summary>
-/// What a researcher signs on her own machine and sends to the hub. Her key never leaves the machine.
-/// </summary>
+/// <summary>Signs studies and jobs on the researcher's machine, and sends them to the hub. The private key never leaves
+/// the machine.</summary>
 /// <exception cref="FaultException">FA-7206: the endpoint has no identity.</exception>
 public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 {
@@ -35,7 +34,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     public OperatorRequest.ProposeStudy SignStudy(string file)
     {
         if (!file.EndsWith(LocalStudyStore.SignedEnding, StringComparison.Ordinal))
-            return Sign(StudyFile.Read(file, note: progress.Note));
+            return Sign(StudyFile.Read(file, onNote: progress.Note));
         try
         {
             var signed = JsonSerializer.Deserialize<SignedStudy>(File.ReadAllText(file), StudyJson.Options);
@@ -54,7 +53,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// <exception cref="FaultException">FA-8130: the file changes nothing.</exception>
     public Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         string file, string reason, CancellationToken cancellationToken) =>
-        SignAmendmentAsync(StudyFile.Read(file, note: progress.Note), file, reason, cancellationToken);
+        SignAmendmentAsync(StudyFile.Read(file, onNote: progress.Note), file, reason, cancellationToken);
 
     internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         StudyPlan plan, string file, string reason, CancellationToken cancellationToken)
@@ -83,15 +82,14 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
             newest with { Version = newest.Version + 1, Reason = "The study is retracted.", IsRetracted = true });
     }
 
-    /// <summary>
-    /// Signs a job for a study, and submits it. Its files follow it.
-    /// </summary>
+    /// <summary>Signs a job for a study, submits it, and uploads its files.</summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
     public async Task<Submitted> SubmitAsync(string study, string path, CancellationToken cancellationToken)
     {
-        var shown = await FetchStudyAsync(study, cancellationToken);
+        var verifiedStudy = await FetchStudyAsync(study, cancellationToken);
         return await SubmitAsync(
-            shown, await PrepareAsync(JobSource.Read(path), shown, cancellationToken), path, cancellationToken);
+            verifiedStudy, await PrepareAsync(JobSource.Read(path), verifiedStudy, cancellationToken), path,
+            cancellationToken);
     }
 
     /// <summary>Compiles a job for a study.</summary>
@@ -132,22 +130,23 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     public Task<VerifiedStudy> FetchStudyAsync(string name, CancellationToken cancellationToken) =>
         OperatorClient.FetchStudyAsync(hub, name, cancellationToken);
 
-    /// <summary>Passes the fault of a job on, with its remedy and its exit code.</summary>
-    /// <param name="end">The status of a job that has ended.</param>
+    /// <summary>Throws the fault of a failed job, with its remedy and exit code.</summary>
+    /// <param name="finalStatus">The status of a job that has ended.</param>
     /// <exception cref="FaultException">The job is not done.</exception>
-    public static void RequireDone(JobStatus end)
+    public static void RequireDone(JobStatus finalStatus)
     {
-        if (end.IsDone)
+        if (finalStatus.IsDone)
             return;
-        throw new FaultException(end.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
-            $"{UnverifiedReply.Lead}Job '{end.Name}' has {end.Stage}: {end.Reason}", "",
+        throw new FaultException(finalStatus.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
+            $"{UnverifiedReply.Lead}Job '{finalStatus.Name}' has {finalStatus.Stage}: {finalStatus.Reason}", "",
             "'fedactors job show' says more."));
     }
 
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
     {
-        if (plan.Version == 1 && StudyRules.CheckCase(plan.Name, hub.Memory!.ListStudies(), "study.name") is { } twin)
-            throw new FaultException(twin);
+        if (plan.Version == 1
+            && StudyRules.CheckCase(plan.Name, hub.Memory!.ListStudies(), "study.name") is { } caseConflict)
+            throw new FaultException(caseConflict);
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).Forecast());
         return Send(plan);
@@ -177,9 +176,9 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 
     private SignedJob Sign(CompiledJob job, VerifiedStudy study, string path)
     {
-        var names = study.Jobs.Select(known => known.Terms.Name);
-        if (StudyRules.CheckCase(job.Terms.Name, names, $"{path}: job.name") is { } twin)
-            throw new FaultException(twin);
+        var names = study.Jobs.Select(existingJob => existingJob.Terms.Name);
+        if (StudyRules.CheckCase(job.Terms.Name, names, $"{path}: job.name") is { } caseConflict)
+            throw new FaultException(caseConflict);
         var run = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadJob(study.Signed, job, path).Run;
         new RequestCostCheck(AnalysisCatalog.BuiltIn, ThreadClock.Limit).Read(study.Signed, job);
         if (run.FindFaults([.. study.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
@@ -223,26 +222,26 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     // Returns the job's status at its end.
     private async Task<JobStatus> FollowAsync(string job, CancellationToken cancellationToken)
     {
-        var news = new JobWatchFilter(progress);
-        long? awaySince = null;
+        var watchFilter = new JobWatchFilter(progress);
+        long? unreachableSince = null;
         while (true)
         {
             try
             {
                 await foreach (var reply in OperatorClient.WatchAsync(hub, job, cancellationToken))
                 {
-                    awaySince = null;
-                    if (reply.Document is JobStatus end)
-                        return end;
-                    news.Tell(reply.Document, reply.Text);
+                    unreachableSince = null;
+                    if (reply.Document is JobStatus finalStatus)
+                        return finalStatus;
+                    watchFilter.Tell(reply.Document, reply.Text);
                 }
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)
             {
-                if (awaySince is null)
+                if (unreachableSince is null)
                     progress.Say($"{e.Faults[0].What} Trying again.");
-                awaySince ??= progress.Clock.GetTimestamp();
-                if (progress.Clock.GetElapsedTime(awaySince.Value) > MaxOutage)
+                unreachableSince ??= progress.Clock.GetTimestamp();
+                if (progress.Clock.GetElapsedTime(unreachableSince.Value) > MaxOutage)
                     throw;
             }
             await Task.Delay(Pause, progress.Clock, cancellationToken);

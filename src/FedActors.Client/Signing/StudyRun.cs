@@ -31,13 +31,13 @@ public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result
         string folder, ProgressLog progress)
     {
         var byHospital = planned.Where(job => job.Limits.ShowsHospitals).Select(job => job.Job.ShortName).ToHashSet();
-        var chapters = outcomes.Select(one => new Chapter(one.Job, one.Result)
+        var reportedJobs = outcomes.Select(one => new Chapter(one.Job, one.Result)
         {
             Fault = one.Fault,
             Run = one.Run,
             ShowsHospitals = byHospital.Contains(one.Job),
         });
-        new ResultFolder(folder).WriteStudy(new StudyPaper(study, [.. chapters], history));
+        new ResultFolder(folder).WriteStudy(new StudyPaper(study, [.. reportedJobs], history));
         progress.Say($"The study's report is {Path.Combine(folder, ResultFolder.StudyPage)}. "
             + $"{ResultFolder.StudyDocument} and {ResultFolder.StudySupplement} beside it have the same for Word.");
         var results = outcomes.Select(one => one.Result).OfType<JobResult>().ToList();

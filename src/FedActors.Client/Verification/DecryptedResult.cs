@@ -57,7 +57,7 @@ public sealed class DecryptedResult
     }
 
     /// <summary>Names the job in full, if the person has left out its study; else null.</summary>
-    /// <param name="asked">The name that she has written.</param>
+    /// <param name="asked">The job name that the user entered.</param>
     public string? DescribeChoice(string asked) => asked == Job ? null : $"This is the result of {Job}.";
 
     /// <summary>The result.</summary>

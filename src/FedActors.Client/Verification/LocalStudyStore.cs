@@ -9,16 +9,16 @@ using FedActors.Runtime.Storage;
 
 namespace FedActors.Client.Verification;
 
-/// <summary>
-/// What a person's machine remembers of her studies: the versions that it has seen, and the jobs that she has
-/// submitted. A signature shows who has said something, but not that it is the newest word. So only this memory exposes
-/// a replay. Each fact has a file of its own, because several programs may share the folder. Thread-safe.
-/// </summary>
+/// <summary>Stores, on the user's machine, the study versions that the client has seen and the jobs that the user has
+/// submitted. A signature proves who wrote a message, but not that the message is the newest. The client compares
+/// replies with this store to detect replay and rollback. Each record has its own file, because several processes may
+/// share the folder. Thread-safe.</summary>
 /// <param name="folder">Within the identity folder.</param>
-/// <param name="warn">Is told if a fact cannot be stored. It then lasts until the program ends.</param>
+/// <param name="warn">Called if a record cannot be written. The record is then held in memory until the process
+/// ends.</param>
 internal sealed class LocalStudyStore(string folder, Action<string> warn)
 {
-    /// <summary>Ends the name of a file with a signed version of a study.</summary>
+    /// <summary>The extension of a file that holds a signed study version.</summary>
     public const string SignedEnding = ".signed";
 
     private const string VersionFile = "versions";
@@ -27,8 +27,8 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
 
     private readonly ConcurrentDictionary<string, object> _unstored = [];
 
-    /// <summary>The copy of a version, which its author can send again if the hub loses it.</summary>
-    /// <param name="index">Among all versions, from 0.</param>
+    /// <summary>Returns the path of a version's local copy, which the author can resend if the hub loses it.</summary>
+    /// <param name="index">The zero-based index in the study's list of versions.</param>
     public string LocateVersion(string study, int index) =>
         Path.Combine(Locate(study), $"version-{index + 1}{SignedEnding}");
 
@@ -57,7 +57,7 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
     public IEnumerable<string> ListStudies() =>
         ListFolders().Where(study => File.Exists(Path.Combine(Locate(study), VersionFile)));
 
-    /// <summary>The full names of those of her jobs that have this name within their study.</summary>
+    /// <summary>Returns the full names (STUDY.JOB) of the user's jobs that have this short name.</summary>
     public List<string> Complete(string job)
     {
         var names = ListFolders().Select(study => $"{study}.{job}");
@@ -66,39 +66,39 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
 
     public void Remember(VerifiedStudy study)
     {
-        var seen = study.Summarise();
+        var summary = study.Summarise();
         var name = study.Plan.Name;
-        var known = FindStudy(name)?.Versions.Length ?? 0;
-        if (known >= seen.Versions.Length)
+        var storedCount = FindStudy(name)?.Versions.Length ?? 0;
+        if (storedCount >= summary.Versions.Length)
             return;
-        foreach (var (index, version) in study.Versions.Index().Skip(known))
+        foreach (var (index, version) in study.Versions.Index().Skip(storedCount))
             Write(LocateVersion(name, index), version);
-        Write(Path.Combine(Locate(name), VersionFile), seen);
+        Write(Path.Combine(Locate(name), VersionFile), summary);
     }
 
-    /// <param name="job">The hub has accepted it.</param>
+    /// <param name="job">A job that the hub has accepted.</param>
     public void Remember(JobHeader job)
     {
         if (FindJob(job.Terms.FullName)?.IsSameAs(job) != true)
             Write(LocateJob(job.Terms.FullName), job);
     }
 
-    /// <summary>The same columns, with the labels and in the order that they first had in this study. A notebook names
-    /// a job by its content. With other labels, the same question would be a new job, and spend its budget again.
-    /// </summary>
+    /// <summary>Returns the columns with the labels and order that were first stored for this study, and stores any new
+    /// columns. A notebook derives a job's name from its content, so changed labels would turn the same query into a
+    /// new job that spends privacy budget again.</summary>
     public ImmutableArray<DeclaredColumn> KeepLabels(string study, ImmutableArray<DeclaredColumn> columns)
     {
         if (!StudyRules.IsName(study))
             return columns;
         var file = Path.Combine(Locate(study), DictionaryFile);
-        var known = Read<DeclaredColumn[]>(file) ?? [];
+        var stored = Read<DeclaredColumn[]>(file) ?? [];
 
         // A column's text is its declaration without the labels.
-        var added = columns.ExceptBy(known.Select(column => $"{column}"), column => $"{column}").ToArray();
-        DeclaredColumn[] all = [.. known, .. added];
-        if (added.Length > 0)
-            Write(file, all);
-        return [.. all.IntersectBy(columns.Select(column => $"{column}"), column => $"{column}")];
+        var newColumns = columns.ExceptBy(stored.Select(column => $"{column}"), column => $"{column}").ToArray();
+        DeclaredColumn[] allColumns = [.. stored, .. newColumns];
+        if (newColumns.Length > 0)
+            Write(file, allColumns);
+        return [.. allColumns.IntersectBy(columns.Select(column => $"{column}"), column => $"{column}")];
     }
 
     private IEnumerable<string> ListFolders() =>
@@ -108,8 +108,8 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
 
     private T? Read<T>(string file) where T : class
     {
-        if (_unstored.TryGetValue(file, out var known))
-            return (T)known;
+        if (_unstored.TryGetValue(file, out var stored))
+            return (T)stored;
         try
         {
             return File.Exists(file) ? JsonSerializer.Deserialize<T>(File.ReadAllBytes(file), StudyJson.Options) : null;
@@ -122,17 +122,17 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
         }
     }
 
-    private void Write<T>(string file, T fact) where T : class
+    private void Write<T>(string file, T value) where T : class
     {
         try
         {
             PrivateFile.MakeFolder(Path.GetDirectoryName(file)!);
-            PrivateFile.ReplaceShared(file, JsonSerializer.SerializeToUtf8Bytes(fact, StudyJson.Options));
+            PrivateFile.ReplaceShared(file, JsonSerializer.SerializeToUtf8Bytes(value, StudyJson.Options));
             _unstored.TryRemove(file, out _);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _unstored[file] = fact;
+            _unstored[file] = value;
             warn($"{FileFaults.OutputUnwritable.Code()}: {file} cannot be written. So a later command would not notice "
                 + "if the hub went back to an older version or job. Let this user write the identity folder.");
         }

@@ -10,25 +10,24 @@ using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Client.Verification;
 
-/// <summary>
-/// Decides what a person's program may believe of each reply of the hub. A reply must be of the kind that the request
-/// expects, and about the thing that it names. Whatever the program signs or saves must follow from a signature. All
-/// the rest is the <see cref="UnverifiedReply"/>, and <c>docs/threat-model.md</c> lists it. A command without a line
-/// here gets no reply.
-/// </summary>
-/// <param name="members">The person's own newest members file. No reply can replace it by an older one.</param>
+/// <summary>Verifies the hub's replies on the client. A reply must have the type that the request expects, and must
+/// concern the study, job or hospital that the request names. Anything that the client signs or saves must be backed by
+/// a signature. All other content is marked as unverified: see <see cref="UnverifiedReply"/> and
+/// <c>docs/threat-model.md</c>. The reply to a request type that is not listed here is rejected.</summary>
+/// <param name="members">The user's newest local members file. A reply cannot replace it with an older version.</param>
 internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
 {
-    /// <summary>Checks a reply that is shown.</summary>
-    /// <param name="seen">For a study: as for <see cref="CheckStudy"/>.</param>
+    /// <summary>Verifies a reply before it is displayed.</summary>
+    /// <param name="knownVersions">For a study: as for <see cref="CheckStudy"/>.</param>
     /// <exception cref="FaultException">FA-8213: the reply is false. FA-8216: it is older than an earlier one.
     /// </exception>
-    public VerifiedReply Check(OperatorRequest request, OperatorReply reply, KnownStudyVersions? seen) =>
+    public VerifiedReply Check(OperatorRequest request, OperatorReply reply, KnownStudyVersions? knownVersions) =>
         (request, reply.Document) switch
         {
-            (ShowStudy asked, StudyDetails study) => Show(CheckStudy(asked.Name, study, seen)),
-            (ProposeStudy sent, StudyDetails study) => CheckProposal(ReadSent<SignedStudy>(sent.Signed), study, seen),
-            (ShowDataset asked, DatasetDetails dataset) => CheckDataset(asked, dataset),
+            (ShowStudy requested, StudyDetails study) => Show(CheckStudy(requested.Name, study, knownVersions)),
+            (ProposeStudy sent, StudyDetails study) =>
+                CheckProposal(ReadSent<SignedStudy>(sent.Signed), study, knownVersions),
+            (ShowDataset requested, DatasetDetails dataset) => CheckDataset(requested, dataset),
             (ListMembers, MemberListing listing) => ShowOwnMembers(listing),
             (SubmitJob sent, JobAccepted job) => CheckSubmission(ReadSent<SignedJob>(sent.Signed), job),
             (PullRequests, RequestListing listing) => CheckRequests(listing),
@@ -38,40 +37,41 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     /// <summary>The study that a request is about; null if it is about none.</summary>
     public static string? NameStudy(OperatorRequest request) => request switch
     {
-        ShowStudy asked => asked.Name,
+        ShowStudy requested => requested.Name,
         ProposeStudy sent => ReadSent<SignedStudy>(sent.Signed).Plan.Name,
         _ => null,
     };
 
-    /// <summary>Checks a study, and remembers its versions.</summary>
-    /// <param name="seen">What the memory held before the request. Another program may have seen more since.</param>
+    /// <summary>Verifies a study, and saves its versions in the local store.</summary>
+    /// <param name="knownVersions">The versions that the local store held before the request. Another process may have
+    /// stored more since.</param>
     /// <inheritdoc cref="Check" path="/exception"/>
-    public VerifiedStudy CheckStudy(string name, StudyDetails details, KnownStudyVersions? seen)
+    public VerifiedStudy CheckStudy(string name, StudyDetails details, KnownStudyVersions? knownVersions)
     {
-        var study = VerifiedStudy.Check(details, name, members, store.ListJobs(name), seen);
-        if (seen is not null)
-            study.RequireVersions(seen, index => store.LocateVersion(name, index));
+        var study = VerifiedStudy.Check(details, name, members, store.ListJobs(name), knownVersions);
+        if (knownVersions is not null)
+            study.RequireVersions(knownVersions, index => store.LocateVersion(name, index));
         store.Remember(study);
         return study;
     }
 
-    /// <summary>Checks that letters or a result are those of the job that the person means. If she has submitted that
-    /// job from this machine, only the hash that she has signed will do.</summary>
-    /// <param name="name">As she has written it: STUDY.JOB, or only JOB.</param>
-    /// <returns>Whether she has submitted the job from this machine.</returns>
+    /// <summary>Verifies that a signed job is the job that the user asked for. If the job was submitted from this
+    /// machine, it must match the stored header.</summary>
+    /// <param name="name">The name that the user entered: STUDY.JOB, or only JOB.</param>
+    /// <returns>Whether the job was submitted from this machine.</returns>
     /// <exception cref="FaultException">FA-8213: it is another job, or nobody has signed it.</exception>
     public bool CheckJob(string name, SignedJob job)
     {
         RequireJob(name, job.Job.Terms.FullName);
         if (!job.HasValidSignature(members.Roster) && !members.HasFormerKeySigned(job.Author, job.Hash, job.Signature))
             throw UnverifiedReply.Refuse("The hub has sent a job that no researcher has signed.");
-        if (store.FindJob(job.Job.Terms.FullName) is not { } own)
+        if (store.FindJob(job.Job.Terms.FullName) is not { } local)
             return false;
-        if (!own.IsSameAs(job.ToHeader()))
+        if (!local.IsSameAs(job.ToHeader()))
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 $"The hub answers about another job than the one that you have signed as '{name}'.", "",
                 "If the hub was restored from a backup, a colleague may have taken this name. Then delete "
-                    + $"{store.LocateJob(own.Terms.FullName)} to read her job. Else tell the federation's office."));
+                    + $"{store.LocateJob(local.Terms.FullName)} to read her job. Else tell the federation's office."));
         return true;
     }
 
@@ -79,16 +79,16 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
 
     private static VerifiedReply Show(VerifiedStudy study)
     {
-        var shown = UnverifiedReply.RemoveControls(study.Shown);
-        var mark = UnverifiedReply.Mark("What this says about the jobs, the times of proposals and who is away");
-        return new VerifiedReply(shown, mark);
+        var sanitized = UnverifiedReply.RemoveControls(study.Shown);
+        var notice = UnverifiedReply.Mark("What this says about the jobs, the times of proposals and who is away");
+        return new VerifiedReply(sanitized, notice);
     }
 
     private static VerifiedReply Quote(HubReply reply)
     {
         var document = RemoveFigures(UnverifiedReply.RemoveControls(reply));
         if (document is JobStatus { Fault: { } fault } status)
-            document = status with { Fault = UnverifiedReply.Quote(RequireNumber(fault), isMarked: true) };
+            document = status with { Fault = UnverifiedReply.Quote(RequireNumber(fault), addsPrefix: true) };
         return new VerifiedReply(document, UnverifiedReply.Mark("This answer"));
     }
 
@@ -104,7 +104,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         }
     }
 
-    // These follow from sums, so the hub cannot know them. Only the hospitals' letters may fill them in.
+    // Metrics derive from aggregates that the hub cannot read. Only the hospitals' signed reports may supply them.
     private static HubReply RemoveFigures(HubReply reply) => reply switch
     {
         CommittedRound round => round.WithoutFigures(),
@@ -115,20 +115,20 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         _ => reply,
     };
 
-    private VerifiedReply CheckProposal(SignedStudy sent, StudyDetails reply, KnownStudyVersions? seen)
+    private VerifiedReply CheckProposal(SignedStudy sent, StudyDetails reply, KnownStudyVersions? knownVersions)
     {
-        var study = CheckStudy(sent.Plan.Name, reply, seen);
+        var study = CheckStudy(sent.Plan.Name, reply, knownVersions);
         if (study.FindVersion(sent.Hash) is null)
             throw UnverifiedReply.Refuse("The hub shows the study without the version that you have sent.");
         return Show(study);
     }
 
-    private VerifiedReply CheckDataset(ShowDataset asked, DatasetDetails reply)
+    private VerifiedReply CheckDataset(ShowDataset requested, DatasetDetails reply)
     {
-        var signed = SignedDictionary.Check(reply, asked, members.Roster);
+        var signed = SignedDictionary.Check(reply, requested, members.Roster);
         var dataset = signed with
         {
-            Name = asked.Name,
+            Name = requested.Name,
             Hospitals = [.. signed.Hospitals.Select(UntrustedText.Safe)],
             Differences =
                 [.. signed.Differences.Select(difference => UnverifiedReply.Lead + UntrustedText.Safe(difference))],
@@ -136,12 +136,13 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         return new VerifiedReply(dataset, UnverifiedReply.Mark("Which hospitals have this dataset"));
     }
 
-    private VerifiedReply ShowOwnMembers(MemberListing hubs)
+    private VerifiedReply ShowOwnMembers(MemberListing hubListing)
     {
-        var own = MembersText.Describe(members);
-        if (hubs.Version == own.Version)
-            return new VerifiedReply(own);
-        return new VerifiedReply(own, $"{UnverifiedReply.Lead}It uses the members file of version {hubs.Version}.");
+        var local = MembersText.Describe(members);
+        if (hubListing.Version == local.Version)
+            return new VerifiedReply(local);
+        return new VerifiedReply(
+            local, $"{UnverifiedReply.Lead}It uses the members file of version {hubListing.Version}.");
     }
 
     private VerifiedReply CheckSubmission(SignedJob sent, JobAccepted accepted)
@@ -162,19 +163,20 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
 
     private bool Fits(OperatorRequest request, HubReply reply) => (request, reply) switch
     {
-        (ShowJob asked, JobDetails job) => RequireJob(asked.Name, job.Name),
-        (WatchJob asked, _) => FitsWatch(asked.Name, reply),
-        (WatchRounds asked, _) => FitsWatch(asked.Job, reply),
-        (AbortJob asked, JobChanged changed) => RequireJob(asked.Name, changed.Job),
-        (PauseJob asked, JobChanged changed) => RequireJob(asked.Name, changed.Job),
-        (ResumeJob asked, JobChanged changed) => RequireJob(asked.Name, changed.Job),
-        (ListRounds asked, RoundListing listing) => RequireJob(asked.Job, listing.Job),
-        (ShowGrid asked, RoundGrid grid) => RequireJob(asked.Job, grid.Job),
-        (ShowRound asked, CommittedRound round) => RequireJob(asked.Job, round.Job) && round.Round == asked.Round,
-        (ExplainRound asked, RoundExplanation explanation) => RequireJob(asked.Job, explanation.Job),
-        (ShowHospital asked, HospitalStatus hospital) => hospital.Name == asked.Name,
-        (SuspendHospital asked, HospitalChanged changed) => changed.Hospital == asked.Name,
-        (ResumeHospital asked, HospitalChanged changed) => changed.Hospital == asked.Name,
+        (ShowJob requested, JobDetails job) => RequireJob(requested.Name, job.Name),
+        (WatchJob requested, _) => FitsWatch(requested.Name, reply),
+        (WatchRounds requested, _) => FitsWatch(requested.Job, reply),
+        (AbortJob requested, JobChanged changed) => RequireJob(requested.Name, changed.Job),
+        (PauseJob requested, JobChanged changed) => RequireJob(requested.Name, changed.Job),
+        (ResumeJob requested, JobChanged changed) => RequireJob(requested.Name, changed.Job),
+        (ListRounds requested, RoundListing listing) => RequireJob(requested.Job, listing.Job),
+        (ShowGrid requested, RoundGrid grid) => RequireJob(requested.Job, grid.Job),
+        (ShowRound requested, CommittedRound round) =>
+            RequireJob(requested.Job, round.Job) && round.Round == requested.Round,
+        (ExplainRound requested, RoundExplanation explanation) => RequireJob(requested.Job, explanation.Job),
+        (ShowHospital requested, HospitalStatus hospital) => hospital.Name == requested.Name,
+        (SuspendHospital requested, HospitalChanged changed) => changed.Hospital == requested.Name,
+        (ResumeHospital requested, HospitalChanged changed) => changed.Hospital == requested.Name,
         (ListDatasets, DatasetListing) or (ListStudies, StudyListing) or (ListJobs, JobListing) => true,
         (ListHospitals, HospitalListing) or (ShowCluster, NodeListing) or (ShowPrivacy, PrivacyListing) => true,
         (VerifyAudit, AuditReport) or (ListTrail, TrailListing) or (PushMembers, MembersPushed) => true,
@@ -190,23 +192,23 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         _ => reply is OpenRound,
     };
 
-    // Without a name, the person lets the hub choose the job.
-    private bool RequireJob(string? asked, string named)
+    // Throws if the reply concerns another job. If the request names no job, any job is accepted.
+    private bool RequireJob(string? requested, string repliedName)
     {
-        if (asked is null || asked == named || MayAbbreviate(asked, named))
+        if (requested is null || requested == repliedName || MayAbbreviate(requested, repliedName))
             return true;
         throw new FaultException(new Fault(StudyFaults.SignatureWrong,
-            $"The hub answers about another job than '{asked}'.", "",
+            $"The hub answers about another job than '{requested}'.", "",
             "Write the job's name as STUDY.JOB. If the fault stays, tell the federation's office."));
     }
 
-    private bool MayAbbreviate(string asked, string named)
+    private bool MayAbbreviate(string requested, string repliedName)
     {
-        if (named.Split('.', 2)[^1] != asked || store.FindJob(asked) is not null)
+        if (repliedName.Split('.', 2)[^1] != requested || store.FindJob(requested) is not null)
             return false;
-        if (store.Complete(asked) is [_, ..] own)
-            return own.SequenceEqual([named]);
-        var isFullName = asked.Contains('.') && store.FindStudy(asked.Split('.')[0]) is not null;
+        if (store.Complete(requested) is [_, ..] local)
+            return local.SequenceEqual([repliedName]);
+        var isFullName = requested.Contains('.') && store.FindStudy(requested.Split('.')[0]) is not null;
         return !isFullName;
     }
 }

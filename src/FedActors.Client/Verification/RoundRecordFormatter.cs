@@ -11,10 +11,10 @@ internal static class RoundRecordFormatter
 {
     private const int MaxPoints = 200;
 
-    /// <summary>The hub's round, with what a progress report says about it.</summary>
-    public static CommittedRound Complete(CommittedRound round, ProgressInbox letters)
+    /// <summary>Returns the hub's round with the loss and metrics from the hospitals' progress report.</summary>
+    public static CommittedRound Complete(CommittedRound round, ProgressInbox reports)
     {
-        if (letters.Find(round.Round, round.Attempt) is not { } record)
+        if (reports.Find(round.Round, round.Attempt) is not { } record)
             return round;
         return round with
         {
@@ -25,8 +25,8 @@ internal static class RoundRecordFormatter
             Failed = record.Failed,
             Shortened = record.Shortened,
             TensorsBeyond = [.. record.TensorsBeyond.Select(UntrustedText.Safe)],
-            Dropped = [.. round.Dropped.Select(letters.Reveal)],
-            ByHospitals = FindEvaluation(record) is { } test ? ParseDetails(test) : null,
+            Dropped = [.. round.Dropped.Select(reports.Reveal)],
+            ByHospitals = FindEvaluation(record) is { } evaluation ? ParseDetails(evaluation) : null,
             Tested = DescribeEvaluation(record),
             WeightsSha256 = record.Model == default ? null : $"{record.Model}",
         };
@@ -35,13 +35,14 @@ internal static class RoundRecordFormatter
     /// <summary>The hospitals' evaluation in a round; null if they made none.</summary>
     public static string? DescribeEvaluation(RoundRecord record)
     {
-        if (FindEvaluation(record) is not { } figure || !double.IsFinite(figure.Value))
+        if (FindEvaluation(record) is not { } metric || !double.IsFinite(metric.Value))
             return null;
-        var model = figure.Round == 0 ? "the start model" : $"the model of training round {figure.Round}";
-        return $"{UntrustedText.Safe(figure.Name)} {NumberText.Of(figure.Value, 4)} of {model}";
+        var model = metric.Round == 0 ? "the start model" : $"the model of training round {metric.Round}";
+        return $"{UntrustedText.Safe(metric.Name)} {NumberText.Of(metric.Value, 4)} of {model}";
     }
 
-    /// <summary>The loss and the hospitals' test by round of training. A curve without points is left out.</summary>
+    /// <summary>Returns the training loss and the hospitals' evaluation metric by training round. Empty curves are
+    /// omitted.</summary>
     public static ImmutableArray<RoundGrid.Curve> ListCurves(IEnumerable<RoundRecord> records)
     {
         var rounds = records.ToList();
@@ -49,20 +50,20 @@ internal static class RoundRecordFormatter
             .Select(round => new RoundGrid.Point(round.Iteration, round.Loss));
         List<RoundGrid.Curve> curves = [Thin("Training loss", losses)];
 
-        var tests = rounds.Select(FindEvaluation).OfType<RoundFigure>().ToList();
-        var points = tests.Select(test => new RoundGrid.Point(test.Round, test.Value));
-        if (tests.Count > 0)
-            curves.Add(Thin($"{tests[0].Name} at the hospitals", points));
+        var evaluations = rounds.Select(FindEvaluation).OfType<RoundFigure>().ToList();
+        var points = evaluations.Select(evaluation => new RoundGrid.Point(evaluation.Round, evaluation.Value));
+        if (evaluations.Count > 0)
+            curves.Add(Thin($"{evaluations[0].Name} at the hospitals", points));
         return [.. curves.Where(curve => curve.Points.Length > 0)];
     }
 
     private static RoundFigure? FindEvaluation(RoundRecord round) => round.FindFigure(RoundFigure.ByHospitals);
 
-    private static JsonElement? ParseDetails(RoundFigure figure)
+    private static JsonElement? ParseDetails(RoundFigure metric)
     {
         try
         {
-            return JsonElement.Parse(figure.Details);
+            return JsonElement.Parse(metric.Details);
         }
         catch (JsonException)
         {
@@ -72,9 +73,9 @@ internal static class RoundRecordFormatter
 
     private static RoundGrid.Curve Thin(string name, IEnumerable<RoundGrid.Point> points)
     {
-        var known = points.Where(point => double.IsFinite(point.Value)).ToList();
-        var every = known.Count / MaxPoints + 1;
-        var kept = known.Where((_, index) => index % every == 0 || index == known.Count - 1);
-        return new RoundGrid.Curve(name, [.. kept]);
+        var finitePoints = points.Where(point => double.IsFinite(point.Value)).ToList();
+        var stride = finitePoints.Count / MaxPoints + 1;
+        var sampledPoints = finitePoints.Where((_, index) => index % stride == 0 || index == finitePoints.Count - 1);
+        return new RoundGrid.Curve(name, [.. sampledPoints]);
     }
 }

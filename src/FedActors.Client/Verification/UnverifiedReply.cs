@@ -7,18 +7,18 @@ using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Verification;
 
-/// <summary>Handles what the hub says and nobody has signed. It may be shown, marked as the hub's word and without
-/// control characters. Nothing may be signed because of it.</summary>
+/// <summary>Handles content from the hub that no signature covers. Such content may be displayed, but only without
+/// control characters and labelled as unverified. The client must never sign anything because of it.</summary>
 internal static class UnverifiedReply
 {
-    /// <summary>Stands before a sentence of the hub.</summary>
+    /// <summary>The prefix that attributes a sentence to the hub.</summary>
     public const string Lead = "The hub says: ";
 
-    /// <summary>Stands before each line with which the hub reports a job's progress.</summary>
+    /// <summary>The prefix of each progress line that comes from the hub.</summary>
     public const string LineLead = "hub: ";
 
     private static readonly JsonSerializerOptions WithoutControls =
-        new(ReplyJson.Options) { Converters = { new PlainText() } };
+        new(ReplyJson.Options) { Converters = { new SanitizingStringConverter() } };
 
     /// <summary>Says which parts of an answer nobody has signed.</summary>
     /// <param name="parts">Such as "This answer".</param>
@@ -45,19 +45,19 @@ internal static class UnverifiedReply
     internal static HubReply RemoveControls(HubReply reply) =>
         (HubReply)reply.ToJson().Deserialize(reply.GetType(), WithoutControls)!;
 
-    /// <param name="isMarked">False on the hub's own machine.</param>
-    internal static FailureReply Quote(FailureReply failure, bool isMarked)
+    /// <param name="addsPrefix">False on the hub's own machine.</param>
+    internal static FailureReply Quote(FailureReply failure, bool addsPrefix)
     {
-        var faults = failure.Error.Faults.Select(fault => Quote(fault, isMarked));
+        var faults = failure.Error.Faults.Select(fault => Quote(fault, addsPrefix));
         return new FailureReply(failure.Error with { Faults = [.. faults] });
     }
 
     /// <inheritdoc cref="Quote(FailureReply, bool)"/>
-    internal static FailureReply.Reason Quote(FailureReply.Reason fault, bool isMarked) => fault with
+    internal static FailureReply.Reason Quote(FailureReply.Reason fault, bool addsPrefix) => fault with
     {
-        What = (isMarked ? Lead : "") + UntrustedText.RemoveControls(fault.What),
+        What = (addsPrefix ? Lead : "") + UntrustedText.RemoveControls(fault.What),
         Where = UntrustedText.RemoveControls(fault.Where),
-        Fix = (isMarked ? Lead : "") + UntrustedText.RemoveControls(fault.Fix),
+        Fix = (addsPrefix ? Lead : "") + UntrustedText.RemoveControls(fault.Fix),
     };
 
     // The serializer checks the properties of a record for null, but not the items of a list.
@@ -73,7 +73,7 @@ internal static class UnverifiedReply
         }
     }
 
-    private sealed class PlainText : JsonConverter<string>
+    private sealed class SanitizingStringConverter : JsonConverter<string>
     {
         public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             UntrustedText.RemoveControls(reader.GetString()!);

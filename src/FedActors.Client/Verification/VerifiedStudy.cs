@@ -11,17 +11,17 @@ using FedActors.Runtime.Membership;
 
 namespace FedActors.Client.Verification;
 
-/// <summary>A study, as far as checked signatures and this machine's memory show it. A researcher's program decides
-/// what to sign from this alone.</summary>
+/// <summary>A study, as established by verified signatures and the local study store. The client decides what to sign
+/// from this object alone.</summary>
 public sealed class VerifiedStudy
 {
     private readonly ImmutableArray<StudyEvidence.Entry> _answers;
 
-    private VerifiedStudy(StudyDetails shown, StudyEvidence evidence, ImmutableArray<JobHeader> jobs)
+    private VerifiedStudy(StudyDetails details, StudyEvidence evidence, ImmutableArray<JobHeader> jobs)
     {
-        Versions = [.. evidence.Earlier, shown.Signed];
+        Versions = [.. evidence.Earlier, details.Signed];
         _answers = evidence.Answers;
-        Shown = shown with { Evidence = null };
+        Shown = details with { Evidence = null };
         Jobs = jobs;
     }
 
@@ -33,7 +33,7 @@ public sealed class VerifiedStudy
     /// <summary>Oldest first.</summary>
     public ImmutableArray<SignedStudy> Versions { get; }
 
-    /// <summary>The jobs that its people have submitted. Each has another name.</summary>
+    /// <summary>The jobs that the study's researchers have submitted. Their names are distinct.</summary>
     public ImmutableArray<JobHeader> Jobs { get; }
 
     /// <summary>The present snapshot of each hospital that has approved the study.</summary>
@@ -45,7 +45,7 @@ public sealed class VerifiedStudy
         _answers.Where(entry => entry.Answer.Use is not null)
         .ToDictionary(entry => entry.Hospital, entry => entry.Answer.Use!.Timeline);
 
-    /// <summary>For people. Its dates, its stages and the absence of hospitals are the hub's word.</summary>
+    /// <summary>For display only. The dates, the job stages and the hospitals' absence are unverified.</summary>
     internal StudyDetails Shown { get; }
 
     private IEnumerable<StudyProtocol.StudyUse> Uses =>
@@ -53,13 +53,13 @@ public sealed class VerifiedStudy
 
     /// <summary>Checks the hub's reply about a study.</summary>
     /// <param name="name">The study that the person has asked for.</param>
-    /// <param name="own">The jobs of this study that she has submitted. They win over the hub's.</param>
-    /// <param name="seen">What this machine remembers of the study.</param>
+    /// <param name="localJobs">The study's jobs in the local store. They take precedence over the hub's list.</param>
+    /// <param name="knownVersions">The versions in the local store.</param>
     /// <exception cref="FaultException">FA-8213: a signature is wrong, or the reply does not follow from them.
     /// </exception>
     public static VerifiedStudy Check(
-        StudyDetails reply, string name, MembersFile members, IEnumerable<JobHeader> own,
-        KnownStudyVersions? seen = null)
+        StudyDetails reply, string name, MembersFile members, IEnumerable<JobHeader> localJobs,
+        KnownStudyVersions? knownVersions = null)
     {
         if (reply.Evidence is not { } evidence || reply.Versions.Length != evidence.Earlier.Length + 1)
             throw UnverifiedReply.Refuse("The hub has sent a study without the signatures of all its versions.");
@@ -68,44 +68,49 @@ public sealed class VerifiedStudy
         if (!JsonElement.DeepEquals(Describe(reply, evidence).ToJson(), reply.ToJson()))
             throw UnverifiedReply.Refuse("The hub's description of the study does not follow from what was signed.");
 
-        var present = CheckAnswers(evidence, reply.Signed, members);
-        if (!reply.Signed.HasValidSignature(members.Roster) && seen?.Versions.Contains(reply.Signed.Hash) != true)
-            RequireWitness(reply.Signed, present);
-        var listed = evidence.Jobs.Where(job => CheckJob(job, versions, present, members)).ToList();
-        var jobs = own.Where(job => versions.Any(version => version.Hash == job.Study)).Concat(listed);
-        return new VerifiedStudy(Describe(reply, present), present, [.. jobs.DistinctBy(job => job.Terms.Name)]);
+        var signedEvidence = CheckAnswers(evidence, reply.Signed, members);
+        if (!reply.Signed.HasValidSignature(members.Roster)
+            && knownVersions?.Versions.Contains(reply.Signed.Hash) != true)
+            RequireWitness(reply.Signed, signedEvidence);
+        var listed = evidence.Jobs.Where(job => CheckJob(job, versions, signedEvidence, members)).ToList();
+        var jobs = localJobs.Where(job => versions.Any(version => version.Hash == job.Study)).Concat(listed);
+        return new VerifiedStudy(
+            Describe(reply, signedEvidence), signedEvidence, [.. jobs.DistinctBy(job => job.Terms.Name)]);
     }
 
     /// <summary>Refuses a study that lacks a version which this machine has seen.</summary>
-    /// <param name="locate">The file in which this machine keeps a version, by its place from 0. For the fault.</param>
+    /// <param name="getPath">Returns the path of a stored version from its zero-based index. Used in the fault's
+    /// message.</param>
     /// <exception cref="FaultException">FA-8216.</exception>
-    public void RequireVersions(KnownStudyVersions seen, Func<int, string> locate)
+    public void RequireVersions(KnownStudyVersions knownVersions, Func<int, string> getPath)
     {
-        var common = Summarise().Versions.AsSpan().CommonPrefixLength(seen.Versions.AsSpan());
-        if (common == seen.Versions.Length)
+        var matching = Summarise().Versions.AsSpan().CommonPrefixLength(knownVersions.Versions.AsSpan());
+        if (matching == knownVersions.Versions.Length)
             return;
-        var fix = common == Versions.Length
-            ? $"If it was, the author of the first lost version runs: fedactors study propose {locate(common)}"
+        var fix = matching == Versions.Length
+            ? $"If it was, the author of the first lost version runs: fedactors study propose {getPath(matching)}"
             : $"If it was, somebody has since signed another version. Delete the file 'versions' beside "
-                + locate(common);
+                + getPath(matching);
         throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
-            $"This machine has seen the study up to version {seen.Newest}. The hub lacks one of those versions.",
+            $"This machine has seen the study up to version {knownVersions.Newest}. "
+                + "The hub lacks one of those versions.",
             $"study {Plan.Name}",
             "Ask the hub's operator whether the hub was restored from a backup. If it was not, tell the office. "
                 + fix));
     }
 
-    /// <summary>What a machine remembers of the study.</summary>
+    /// <summary>Returns the record of versions that the local store saves.</summary>
     public KnownStudyVersions Summarise() => new(Plan.Version, [.. Versions.Select(version => version.Hash)]);
 
     /// <summary>Null if the study has no version with this hash.</summary>
     public SignedStudy? FindVersion(Digest hash) => Versions.FirstOrDefault(version => version.Hash == hash);
 
     /// <summary>The earlier submission of exactly this job; null if there is none.</summary>
-    public JobHeader? FindSubmission(CompiledJob job) => Jobs.FirstOrDefault(known => known.Plan == job.Hash);
+    public JobHeader? FindSubmission(CompiledJob job) => Jobs.FirstOrDefault(header => header.Plan == job.Hash);
 
-    /// <summary>The hub's word on how often a job has ended. It only goes back to the hub, unsigned.</summary>
-    public int CountEnds(string job) => Shown.Jobs.FirstOrDefault(known => known.Name == job)?.Ends ?? 0;
+    /// <summary>Returns how often a job has ended, according to the hub. The value is unverified, and is only sent back
+    /// to the hub unsigned.</summary>
+    public int CountEnds(string job) => Shown.Jobs.FirstOrDefault(header => header.Name == job)?.Ends ?? 0;
 
     /// <inheritdoc cref="StudyStatus.ListRenewals"/>
     public string[] ListRenewals(string job) => Shown.ListRenewals(job);
@@ -115,7 +120,7 @@ public sealed class VerifiedStudy
     public string? DescribeReview(string job)
     {
         var reviewers = Shown.Hospitals.Where(one => one.Use?.Reviews == true).Select(one => one.Hospital).ToList();
-        if (reviewers.Count == 0 || Shown.Jobs.Any(known => known.Name == job && known.IsOver))
+        if (reviewers.Count == 0 || Shown.Jobs.Any(header => header.Name == job && header.IsOver))
             return null;
         return $"The result of {job} will wait until the data officer of {string.Join(", ", reviewers)} has seen it.";
     }
@@ -133,8 +138,9 @@ public sealed class VerifiedStudy
     private static StudyDetails Describe(StudyDetails reply, StudyEvidence evidence)
     {
         var times = reply.Versions.Select(version => version.ProposedAt).ToList();
-        var away = reply.Hospitals.Where(one => one.Away).Select(one => one.Hospital).ToList();
-        return StudyDetails.Describe(reply.Signed, evidence, times, away, reply.Jobs) with { New = reply.New };
+        var absentHospitals = reply.Hospitals.Where(one => one.Away).Select(one => one.Hospital).ToList();
+        return StudyDetails.Describe(
+            reply.Signed, evidence, times, absentHospitals, reply.Jobs) with { New = reply.New };
     }
 
     private static void CheckVersions(ImmutableArray<SignedStudy> versions, string name, MembersFile members)
@@ -153,33 +159,35 @@ public sealed class VerifiedStudy
         }
     }
 
-    // A study may outlast its author's key. But a thief of that key could invent a version, which no hospital keeps.
-    private static void RequireWitness(SignedStudy newest, StudyEvidence present)
+    // A study may outlive its author's key. But a thief of the former key could forge a version, so a hospital must
+    // confirm that it knows the version.
+    private static void RequireWitness(SignedStudy newest, StudyEvidence signedEvidence)
     {
-        if (!present.Answers.Any(entry => entry.Answer.Number != JobFaults.SignerUnknown))
+        if (!signedEvidence.Answers.Any(entry => entry.Answer.Number != JobFaults.SignerUnknown))
             throw UnverifiedReply.Refuse(
                 $"Version {newest.Plan.Version} of the study has a former key of {newest.Author}, "
                 + "and no hospital has confirmed that it knows this version. One of its hospitals must be connected.");
     }
 
-    // The hub may not know yet that the office has revoked a hospital's key. Such an answer counts as not heard.
+    // The hub may not know yet that a hospital's key was revoked. An answer signed with such a key is treated as
+    // absent.
     private static StudyEvidence CheckAnswers(StudyEvidence evidence, SignedStudy newest, MembersFile members)
     {
         var hospitals = evidence.Answers.Select(entry => entry.Hospital).ToList();
         if (!hospitals.SequenceEqual(newest.Plan.Hospitals.Intersect(hospitals))
             || evidence.Answers.Any(entry => entry.Answer.Request != newest.Hash))
             throw UnverifiedReply.Refuse("The hub has sent answers that do not belong to this version of the study.");
-        var present = evidence.KeepSignedAnswers(members.Roster);
-        var unsigned = hospitals.Except(present.Answers.Select(entry => entry.Hospital));
+        var signedEvidence = evidence.KeepSignedAnswers(members.Roster);
+        var unsigned = hospitals.Except(signedEvidence.Answers.Select(entry => entry.Hospital));
         if (unsigned.Where(hospital => !members.HasFormerKey(hospital)).ToList() is [var forged, ..])
             throw UnverifiedReply.Refuse($"The hub has sent an answer that {forged} has not signed.");
-        return present;
+        return signedEvidence;
     }
 
     // Returns whether the job counts. A stolen key could invent a job, or a further run of one. So a job with a former
     // key counts only if its version plans it, and if a hospital has signed that it has begun.
     private static bool CheckJob(
-        JobHeader job, ImmutableArray<SignedStudy> versions, StudyEvidence present, MembersFile members)
+        JobHeader job, ImmutableArray<SignedStudy> versions, StudyEvidence signedEvidence, MembersFile members)
     {
         var study = versions.FirstOrDefault(version => version.Hash == job.Study)?.Plan;
         if (study is null || job.Terms.Study != study.Name || !study.People.Contains(job.Author))
@@ -189,7 +197,8 @@ public sealed class VerifiedStudy
         if (!members.HasFormerKeySigned(job.Author, job.ComputeHash(), job.Signature))
             throw UnverifiedReply.Refuse("The hub lists a job that no researcher has signed.");
         var planned = study.Jobs.FirstOrDefault(one => one.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
-        var hasBegun = present.Answers.Any(entry => entry.Answer.Use?.Timeline.HasBegun(job.Terms.FullName) == true);
+        var hasBegun =
+            signedEvidence.Answers.Any(entry => entry.Answer.Use?.Timeline.HasBegun(job.Terms.FullName) == true);
         return hasBegun && planned?.Rename(job.Terms.Name).Hash == job.Plan;
     }
 }

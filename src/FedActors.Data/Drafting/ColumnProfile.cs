@@ -23,17 +23,18 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     private static readonly string InAYear =
         DateTime.UtcNow.AddYears(1).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 
+    // Three numbers and an optional time: 2015-01-02, 2.1.15, 01/02/2015 13:45.
     [GeneratedRegex(@"^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}([ T]\d{1,2}:\d{2}.*)?$")]
     private static partial Regex Date();
 
     /// <param name="type">The database's type if it is neither a number nor a word; else null.</param>
     public static ColumnProfile Of(Column column, int rows, string? type)
     {
-        int[] all = [.. Enumerable.Range(0, rows)];
-        var missing = all.Count(column.IsMissing);
+        int[] allRows = [.. Enumerable.Range(0, rows)];
+        var missing = allRows.Count(column.IsMissing);
         if (type is not null)
-            return OfOther(column, all, missing, type);
-        return column.HoldsWords ? OfWords(column, all, missing) : OfNumbers(column, all, missing);
+            return OfOther(column, allRows, missing, type);
+        return column.HoldsWords ? OfWords(column, allRows, missing) : OfNumbers(column, allRows, missing);
     }
 
     private static ColumnProfile OfOther(Column column, int[] rows, int missing, string type)
@@ -64,16 +65,16 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             return new ColumnProfile(column.Name, "number", missing, "", "It has no value.");
         var min = numbers.Min();
         var max = numbers.Max();
-        var isWhole = numbers.TrueForAll(n => n == Math.Floor(n));
+        var isInteger = numbers.TrueForAll(n => n == Math.Floor(n));
         var isBinary = numbers.TrueForAll(number => number is 0 or 1);
         var mean = numbers.Average();
         if (isBinary)
         {
-            var share = string.Create(CultureInfo.InvariantCulture, $"{100 * mean:0.#} % yes");
-            return new ColumnProfile(column.Name, "yes or no", missing, share, Advise());
+            var proportion = string.Create(CultureInfo.InvariantCulture, $"{100 * mean:0.#} % yes");
+            return new ColumnProfile(column.Name, "yes or no", missing, proportion, Advise());
         }
         var range = $"{Text(min)} to {Text(max)}, mean {Text(mean)}";
-        return new ColumnProfile(column.Name, isWhole ? "whole number" : "number", missing, range, Advise());
+        return new ColumnProfile(column.Name, isInteger ? "whole number" : "number", missing, range, Advise());
 
         string Advise()
         {
@@ -84,37 +85,42 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 return SingleValue(column, Text(min), missing);
             if (rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows))
                 return "Every row has a different value, so the column looks like a patient id.";
-            if (isWhole && HospitalChecks.IsPatientName(column.Name))
+            if (isInteger && HospitalChecks.IsPatientName(column.Name))
                 return LikeAnId;
             if (NumberChecks.Concern(column, rows.Length) is { } concern)
                 return concern;
             if (!column.IsText)
                 return "";
-            var others = column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList();
-            if (others.Count == 0)
+            var nonNumericValues = column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3)
+                .ToList();
+            if (nonNumericValues.Count == 0)
                 return "The numbers have commas. The range shows how they are read.";
-            return $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
+            return $"Some values are not numbers, such as {string.Join(", ", nonNumericValues.Select(Short))}. "
                 + "Correct them, or declare them as missing.";
         }
     }
 
     private static ColumnProfile OfWords(Column column, int[] rows, int missing)
     {
-        var words = column.Words;
-        var known = rows.Length - missing;
-        if (words.Length > 0 && words.Count(word => Date().IsMatch(word)) >= 0.9 * words.Length
+        var values = column.Words;
+        var nonMissing = rows.Length - missing;
+        if (values.Length > 0 && values.Count(value => Date().IsMatch(value)) >= 0.9 * values.Length
             || ColumnChecks.LooksLikeDates(column))
-            return new ColumnProfile(column.Name, "date", missing, Frequent(column, rows),
-                FormatOf(words) is { } format
-                    ? $"The dates are text. Convert them: {(words.All(Date().IsMatch) ? "" : "try_")}"
-                        + $"strptime({Sql.Name(column.Name)}, {format})."
-                    : "The dates are text. "
-                        + "Some begin with the day and others with the month, so convert them hospital by hospital.");
-        var isUnique = known >= 20 && words.Length >= 0.9 * known;
-        return new ColumnProfile(
-            column.Name, isUnique || words.Length > 0.5 * known && known >= 20 ? "text" : "category", missing,
-            $"{words.Length:#,0} value{(words.Length == 1 ? "" : "s")}: {Frequent(column, rows)}",
-            Advise());
+            return new ColumnProfile(column.Name, "date", missing, Frequent(column, rows), AdviseOnTextDates());
+        var isUnique = nonMissing >= 20 && values.Length >= 0.9 * nonMissing;
+        var isFreeText = nonMissing >= 20 && values.Length > 0.5 * nonMissing;
+        var noun = values.Length == 1 ? "value" : "values";
+        return new ColumnProfile(column.Name, isFreeText ? "text" : "category", missing,
+            $"{values.Length:#,0} {noun}: {Frequent(column, rows)}", Advise());
+
+        string AdviseOnTextDates()
+        {
+            if (FormatOf(values) is not { } format)
+                return "The dates are text. "
+                    + "Some begin with the day and others with the month, so convert them hospital by hospital.";
+            var function = values.All(Date().IsMatch) ? "strptime" : "try_strptime";
+            return $"The dates are text. Convert them: {function}({Sql.Name(column.Name)}, {format}).";
+        }
 
         string Advise()
         {
@@ -122,32 +128,34 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 return LikeAnId;
             if (isUnique)
                 return "Nearly every row has another value, so it looks like a name or a free text.";
-            if (words.Length == 1)
-                return SingleValue(column, words[0], missing);
-            return ColumnChecks.CaseAdvice(column.Name, words) ?? "";
+            if (values.Length == 1)
+                return SingleValue(column, values[0], missing);
+            return ColumnChecks.CaseAdvice(column.Name, values) ?? "";
         }
     }
 
     private static string SingleValue(Column column, string value, int missing) =>
-        $"It has a single value.{(missing > 0 ? $" {ColumnChecks.TickAdvice(column.Name, value)}" : "")}";
+        missing > 0
+            ? $"It has a single value. {ColumnChecks.TickAdvice(column.Name, value)}"
+            : "It has a single value.";
 
-    // How strptime writes these dates: one form, or a list of forms. Null if some begin with the month and others with
-    // the day.
+    // Returns the strptime format of these dates as SQL: a single format, or a list. Returns null if some dates begin
+    // with the month and others with the day.
     private static string? FormatOf(IEnumerable<string> dates)
     {
-        var forms = dates.Where(date => Date().IsMatch(date))
+        var formats = dates.Where(date => Date().IsMatch(date))
             .GroupBy(date => (Mark: date.First(c => !char.IsAsciiDigit(c)),
                 IsYearFirst: date.AsSpan(0, 4).IndexOfAnyExceptInRange('0', '9') < 0,
                 Colons: date.Count(c => c == ':')))
             .OrderByDescending(group => group.Count()).Select(group => FormatOf([.. group])).Distinct().ToList();
         // The only other form is that of SAS: 02JAN2015.
-        if (forms.Count == 0)
+        if (formats.Count == 0)
             return "'%d%b%Y'";
-        if (forms.Contains(null))
+        if (formats.Contains(null))
             return null;
-        if (forms.Count == 1)
-            return forms[0];
-        return $"[{string.Join(", ", forms)}]";
+        if (formats.Count == 1)
+            return formats[0];
+        return $"[{string.Join(", ", formats)}]";
     }
 
     // The day comes first, unless a second number is too large for a month.
@@ -160,8 +168,12 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         if (isMonthFirst && first[0].Length < 4
             && Array.Exists(parts, part => int.Parse(part[0], CultureInfo.InvariantCulture) > 12))
             return null;
-        string[] order = first[0].Length == 4 ? ["%Y", "%m", "%d"]
-            : [isMonthFirst ? "%m" : "%d", isMonthFirst ? "%d" : "%m", first[2].Length == 4 ? "%Y" : "%y"];
+        string[] order = ["%Y", "%m", "%d"];
+        if (first[0].Length != 4)
+        {
+            var year = first[2].Length == 4 ? "%Y" : "%y";
+            order = isMonthFirst ? ["%m", "%d", year] : ["%d", "%m", year];
+        }
         var time = text.Count(c => c == ':') switch { 0 => "", 1 => "%H:%M", _ => "%H:%M:%S" };
         var date = string.Join(text.First(c => !char.IsAsciiDigit(c)), order);
         if (time.Length == 0)
@@ -175,9 +187,9 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         .Select(pair =>
             string.Create(CultureInfo.InvariantCulture, $"{Short(column.Words[pair.Key])} ({pair.Value:#,0})")));
 
-    private static string Short(string word)
+    private static string Short(string value)
     {
-        var line = word.ReplaceLineEndings(" ");
+        var line = value.ReplaceLineEndings(" ");
         return line.Length <= 24 ? line : line[..23] + "…";
     }
 

@@ -26,10 +26,10 @@ public static class DictionaryDraft
     /// <summary>The entries of all columns that can have one.</summary>
     public static DataDictionary Propose(Table table)
     {
-        var marks = new EncoderCheck(table);
+        var encoders = new EncoderCheck(table);
         return new DataDictionary(table.Columns.AsParallel().AsOrdered()
             .Where(column => !PatientRoles.IsRole(column.Name) && ExplainUnfit(column, table.Rows) is null)
-            .Select(column => AddEncoder(Propose(column, table.Rows), marks.Propose(column))));
+            .Select(column => AddEncoder(Propose(column, table.Rows), encoders.Propose(column))));
     }
 
     /// <summary>Why a column gets no entry, and what to do; null if it gets one.</summary>
@@ -39,8 +39,8 @@ public static class DictionaryDraft
             return null;
         if (ColumnChecks.LooksLikeDates(column))
             return $"'{column.Name}' holds {ColumnChecks.DateKind(column)}s. {ColumnChecks.DateAdvice(column)}";
-        var known = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
-        if (column.Words.Length > MaxValues || known >= Enough && 2 * column.Words.Length > known)
+        var nonMissing = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
+        if (column.Words.Length > MaxValues || nonMissing >= Enough && 2 * column.Words.Length > nonMissing)
             return $"'{column.Name}' has {column.Words.Length:#,0} different words, as names, ids or numbers with a "
                 + "unit have. Convert or group them in the query, or declare the column in a dictionary.";
         return null;
@@ -50,10 +50,10 @@ public static class DictionaryDraft
     public static DeclaredColumn ProposeCategory(Column column, int rows)
     {
         var missing = ListWords(column, ColumnChecks.IsMissingMark);
-        var words = column.IsText ? column.Words : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
+        var texts = column.IsText ? column.Words : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
         // As in R, the code 2 comes before 10.
-        var values = words.Except(missing).OrderBy(Column.NumberOf)
-            .ThenBy(word => word, StringComparer.OrdinalIgnoreCase).ThenBy(word => word, StringComparer.Ordinal);
+        var values = texts.Except(missing).OrderBy(Column.NumberOf)
+            .ThenBy(text => text, StringComparer.OrdinalIgnoreCase).ThenBy(text => text, StringComparer.Ordinal);
         return new DeclaredColumn(column.Name, ColumnType.Category)
         {
             Values = [.. values],
@@ -74,7 +74,8 @@ public static class DictionaryDraft
                 + "are numbers with a unit, convert them in the query.";
     }
 
-    // A number of an encoder can be 0 in all rows. It is no yes or no, because other images give other numbers.
+    // An embedding feature can be 0 in all rows. It is still numeric rather than boolean, because other images give
+    // other values.
     private static DeclaredColumn AddEncoder(DeclaredColumn entry, string? encoder)
     {
         if (encoder is null)
@@ -91,9 +92,9 @@ public static class DictionaryDraft
     {
         if (column.HoldsPaths)
             return new DeclaredColumn(column.Name, ColumnType.File);
-        var marks = ListWords(column, ColumnChecks.IsMissingMark);
-        if (column.IsText && column.Words.Except(marks).All(word => !double.IsNaN(Table.AnswerOf(word))))
-            return new DeclaredColumn(column.Name, ColumnType.Boolean) { Missing = marks };
+        var missingMarkers = ListWords(column, ColumnChecks.IsMissingMark);
+        if (column.IsText && column.Words.Except(missingMarkers).All(text => !double.IsNaN(Table.AnswerOf(text))))
+            return new DeclaredColumn(column.Name, ColumnType.Boolean) { Missing = missingMarkers };
         return column.HoldsWords ? ProposeCategory(column, rows) : ProposeNumber(column, rows);
     }
 
@@ -104,16 +105,16 @@ public static class DictionaryDraft
             Missing = ListWords(column, ColumnChecks.IsMissingAmongNumbers),
         };
         var (min, max) = column.Range(rows);
-        var isWhole = Enumerable.Range(0, rows).Select(column.Number)
+        var isInteger = Enumerable.Range(0, rows).Select(column.Number)
             .All(number => double.IsNaN(number) || double.IsInteger(number));
-        if (isWhole && min >= 0 && max <= 1)
+        if (isInteger && min >= 0 && max <= 1)
             return entry with { Type = ColumnType.Boolean };
-        entry = entry with { Step = isWhole ? 1 : FindLastDecimal(column, rows) };
+        entry = entry with { Step = isInteger ? 1 : FindLastDecimal(column, rows) };
         if (!double.IsFinite(max - min))
             return entry;
         var width = Math.Max(max > min ? max - min : Math.Abs(max), 1e-12);
         var power = (int)Math.Floor(Math.Log10(width / 2));
-        if (isWhole)
+        if (isInteger)
             power = Math.Max(0, power);
         var low = Math.Floor(min / Scale(1, power));
         var high = Math.Max(low + 1, Math.Ceiling(max / Scale(1, power)));
@@ -156,9 +157,9 @@ public static class DictionaryDraft
         return Math.Round(snapped, decimals) == snapped;
     }
 
-    // In binary arithmetic, 3 * 0.1 is not 0.3.
-    private static double Scale(double whole, int power) =>
-        double.Parse($"{(long)whole}e{power}", CultureInfo.InvariantCulture);
+    // Parses the decimal text instead of multiplying, because 3 * 0.1 is not 0.3 in binary floating point.
+    private static double Scale(double mantissa, int power) =>
+        double.Parse($"{(long)mantissa}e{power}", CultureInfo.InvariantCulture);
 
     private static ImmutableArray<string> ListWords(Column column, Func<string, bool> isWanted) =>
         [.. column.Words.Where(isWanted).Order(StringComparer.Ordinal)];

@@ -5,25 +5,26 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 
-/// <summary>Makes up patients who follow a dictionary. Their columns have nothing to do with each other.</summary>
+/// <summary>Generates synthetic patients that conform to a dictionary. The columns are drawn independently.</summary>
 public static class MockPatients
 {
     private const int ColumnsOfPattern = 3;
     private const double DefaultWidth = 100;
     private const double MissingShare = 0.05;
 
-    /// <summary>The names of the columns, then the cells of each patient. Each call gives the same ones.</summary>
+    /// <summary>Returns the header, and then one row for each patient. The seed is fixed, so each call returns the same
+    /// rows.</summary>
     public static IEnumerable<string[]> MakeLines(DataDictionary dictionary, int patients, string[] hospitals)
     {
         var names = dictionary.Entries.SelectMany(entry => Enumerable.Range(1, ColumnsOfPattern)
             .Select(number => entry.Name.Replace("*", $"{number}", StringComparison.Ordinal)));
         var columns = dictionary.Expand(names.Distinct(StringComparer.OrdinalIgnoreCase)).Entries;
         var random = new SplitMix64(1);
-        var marks = EncodedColumns.ListMarks(columns);
+        var encoderColumns = EncodedColumns.ListMarks(columns);
         yield return
         [
             PatientRoles.Hospital, PatientRoles.Patient, .. columns.Select(column => column.Name),
-            .. marks.Select(mark => mark.Key),
+            .. encoderColumns.Select(encoderColumn => encoderColumn.Key),
         ];
         for (var row = 0; row < patients; row++)
         {
@@ -31,7 +32,7 @@ public static class MockPatients
             yield return
             [
                 hospitals[row % hospitals.Length], id, .. columns.Select(column => Draw(column, id, random)),
-                .. marks.Select(mark => mark.Value),
+                .. encoderColumns.Select(encoderColumn => encoderColumn.Value),
             ];
         }
     }
@@ -53,6 +54,7 @@ public static class MockPatients
     {
         var low = column.Minimum ?? column.Maximum - DefaultWidth ?? 0;
         var high = column.Maximum ?? low + DefaultWidth;
+        // The mean of two uniform draws has a triangular distribution.
         var number = low + (high - low) * (random.NextUniform() + random.NextUniform()) / 2;
         var digits = column.Step % 1 == 0 ? 0 : Math.Clamp(3 - (int)Math.Log10(high - low), 0, 15);
         return Math.Clamp(Math.Round(number, digits), low, high);

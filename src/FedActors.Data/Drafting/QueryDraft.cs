@@ -8,7 +8,7 @@ namespace FedActors.Data.Drafting;
 /// <param name="Table">What <c>SELECT *</c> returns.</param>
 public sealed partial record QueryDraft(string From, Table Table)
 {
-    // A column with fewer different values does not identify patients, whatever its name is.
+    // A column with more rows per distinct value does not identify patients, whatever its name.
     private const int MaxVisits = 100;
 
     // If several columns have such a name, the first name wins.
@@ -32,7 +32,8 @@ public sealed partial record QueryDraft(string From, Table Table)
     /// <summary>Columns that are neither numbers nor words. The query leaves them out.</summary>
     public IReadOnlyList<string> Others { get; init; } = [];
 
-    /// <summary>Whether nothing names the hospitals, so that the query deals the patients to three.</summary>
+    /// <summary>Whether no column or file names the hospitals, so that the query assigns the patients to three
+    /// synthetic ones.</summary>
     public bool MakesUpHospitals => FindHospital() is null && Files is null;
 
     /// <summary>Whether a column with this name identifies a patient or a hospital.</summary>
@@ -52,14 +53,15 @@ public sealed partial record QueryDraft(string From, Table Table)
             items[0] += $" EXCLUDE ({string.Join(", ", excluded.Distinct())})";
         if (replacement is not null)
             items[0] += $" REPLACE ({replacement})";
-        var place = hospital is null ? Files?.Name : Spell(hospital);
+        var hospitalExpression = hospital is null ? Files?.Name : Spell(hospital);
         if (patient is not null)
         {
-            var prefix = CountsAnew(patient, hospital ?? Files) ? $"{place} || '-' || " : "";
+            var prefix = CountsAnew(patient, hospital ?? Files) ? $"{hospitalExpression} || '-' || " : "";
             items.Add($"{prefix}{Spell(patient)} AS patient");
         }
         var number = patient is null ? "row_number() OVER ()" : $"dense_rank() OVER (ORDER BY {Spell(patient)})";
-        items.Add($"{place ?? $"'made-up-' || ({number} % 3 + 1)"} AS hospital");
+        hospitalExpression ??= $"'made-up-' || ({number} % 3 + 1)";
+        items.Add($"{hospitalExpression} AS hospital");
         return $"SELECT {string.Join(",\n      ", items)}\n    FROM {From}";
     }
 
@@ -70,20 +72,22 @@ public sealed partial record QueryDraft(string From, Table Table)
     private Column? FindPatient(Column? hospital)
     {
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
-        var free = Table.Columns.Where(column => column != hospital && !Others.Contains(column.Name)).ToList();
+        var candidates = Table.Columns.Where(column => column != hospital && !Others.Contains(column.Name)).ToList();
         return Patients.Select(Table.Find).FirstOrDefault(column => column is not null)
-            ?? free.Find(one => HospitalChecks.IsPatientName(one.Name) && CountValues(one) > Table.Rows / MaxVisits)
-            ?? free.Find(one => !one.HadPoints && HospitalChecks.TellsPatients(one, Table, rows) is not null);
+            ?? candidates.Find(
+                one => HospitalChecks.IsPatientName(one.Name) && CountValues(one) > Table.Rows / MaxVisits)
+            ?? candidates.Find(one => !one.HadPoints && HospitalChecks.TellsPatients(one, Table, rows) is not null);
     }
 
-    // Whether most ids stand for a patient at each of several hospitals.
+    // Whether most ids occur at several hospitals, which suggests that each hospital numbers its patients
+    // independently.
     private bool CountsAnew(Column ids, Column? hospitals)
     {
         if (hospitals is null)
             return false;
-        var places = Enumerable.Range(0, Table.Rows).Where(row => !ids.IsMissing(row))
+        var hospitalsPerId = Enumerable.Range(0, Table.Rows).Where(row => !ids.IsMissing(row))
             .DistinctBy(row => (ids.Text(row), hospitals.Text(row))).CountBy(row => ids.Text(row)!).ToList();
-        return places.Count(one => one.Value > 1) > places.Count / 2;
+        return hospitalsPerId.Count(one => one.Value > 1) > hospitalsPerId.Count / 2;
     }
 
     private string Spell(Column column) => Sql.Name(column.Name) + (Points.Contains(column.Name) ? "::BIGINT" : "");
@@ -94,6 +98,7 @@ public sealed partial record QueryDraft(string From, Table Table)
     private static int RankHospital(string column) =>
         Array.IndexOf(Hospitals, Ending().Replace(column, "").ToLowerInvariant());
 
+    // Separators and id suffixes. Removing them turns Study_Site_ID into StudySite.
     [GeneratedRegex(@"[_ .-]|[_ .-]?(id|name|no|nr|num|number|nummer|code)$", RegexOptions.IgnoreCase)]
     private static partial Regex Ending();
 }

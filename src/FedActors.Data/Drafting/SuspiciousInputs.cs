@@ -44,23 +44,26 @@ public sealed partial class SuspiciousInputs(Table table, TargetPlan target)
 
     private bool IsOftenEqual(Column column, Column time)
     {
-        var equal = _rows.Where(row => column.Number(row) == time.Number(row)).ToList();
-        return equal.Count > table.Rows / 5 && equal.DistinctBy(time.Number).Count() >= Enough / 2;
+        var equalRows = _rows.Where(row => column.Number(row) == time.Number(row)).ToList();
+        return equalRows.Count > table.Rows / 5 && equalRows.DistinctBy(time.Number).Count() >= Enough / 2;
     }
 
-    // Where two times differ, the event of one of them has happened.
+    // Whether the column looks like the event indicator of another follow-up time: it is mostly 1 where that time is
+    // shorter than the target's time, and mostly 0 elsewhere.
     private bool EndsOtherTime(Column column)
     {
         var time = Time!;
         return OtherTimes.Exists(other =>
         {
-            var earlier = _rows.Where(row => other.Number(row) < time.Number(row)).ToList();
-            return earlier.Count >= Enough && ShareOfOnes(earlier) > 0.9 && ShareOfOnes(_rows.Except(earlier)) < 0.5;
+            var earlierRows = _rows.Where(row => other.Number(row) < time.Number(row)).ToList();
+            return earlierRows.Count >= Enough && ProportionOfOnes(earlierRows) > 0.9
+                && ProportionOfOnes(_rows.Except(earlierRows)) < 0.5;
         });
 
-        double ShareOfOnes(IEnumerable<int> rows) => rows.Average(row => column.Number(row) == 1 ? 1 : 0);
+        double ProportionOfOnes(IEnumerable<int> rows) => rows.Average(row => column.Number(row) == 1 ? 1 : 0);
     }
 
+    // Typical names of a follow-up time: survival_days, futime, tstop, and CDISC's AVAL or endpoints such as PFS.
     [GeneratedRegex("(?i)time|days|months|surv|follow|^(t?start|t?stop|aval|os|pfs|dfs|rfs)$")]
     private static partial Regex NameOfTime();
 

@@ -5,7 +5,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 
-/// <summary>Writes the SQL that reads a person's own files.</summary>
+/// <summary>Builds the SQL that reads a user's local files.</summary>
 public static partial class TableFiles
 {
     /// <summary>The tables in a folder, or the file itself. Hidden files, documents, scripts and the results of runs
@@ -14,15 +14,15 @@ public static partial class TableFiles
     {
         if (!Directory.Exists(name))
             return [name];
-        var everywhere = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false };
-        var all = Directory.GetFiles(name, "*", everywhere);
-        var results = all.Where(file => Path.GetFileName(file) == "rounds.jsonl")
+        var recursive = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false };
+        var allFiles = Directory.GetFiles(name, "*", recursive);
+        var resultFolders = allFiles.Where(file => Path.GetFileName(file) == "rounds.jsonl")
             .Select(file => Path.GetDirectoryName(file)!).Where(folder => Path.GetRelativePath(name, folder) != ".")
             .Select(folder => folder + Path.DirectorySeparatorChar).ToList();
-        var files = all.Where(file => !NoTable().IsMatch(Path.GetFileName(file)))
-            .Where(file => !results.Exists(folder => file.StartsWith(folder, StringComparison.Ordinal)))
+        var files = allFiles.Where(file => !NoTable().IsMatch(Path.GetFileName(file)))
+            .Where(file => !resultFolders.Exists(folder => file.StartsWith(folder, StringComparison.Ordinal)))
             .Order(StringComparer.Ordinal).ToLookup(PatientSqlQuery.IsCsv);
-        // A file with an unknown ending counts as CSV, unless it lies beside JSON or Parquet files. There it is
+        // A file with an unknown extension counts as CSV, unless it lies beside JSON or Parquet files. There it is
         // probably a README.
         var isCsv = !files.Contains(false) || files[true].Any(HasCsvEnding);
         return files.Contains(isCsv) ? [.. files[isCsv]] : [name];
@@ -33,9 +33,9 @@ public static partial class TableFiles
     public static PatientSource ChooseSource(string[] files, string? query)
     {
         if (files.Length == 0 && query is null)
-            throw Refuse("There is no table to read.");
+            throw CreateUsageFault("There is no table to read.");
         if (files.Length > 0 && query is not null)
-            throw Refuse("Both a file and a query are given.");
+            throw CreateUsageFault("Both a file and a query are given.");
         query ??= $"SELECT * FROM {WriteFrom([.. files.Select(Path.GetFullPath)])}";
         return new PatientSource(query, files.FirstOrDefault("--query"))
         {
@@ -43,7 +43,7 @@ public static partial class TableFiles
             MayQuote = true,
         };
 
-        static FaultException Refuse(string what) =>
+        static FaultException CreateUsageFault(string what) =>
             new(new Fault(InputFaults.Usage, what, "command line", "Give a file, or a query with --query."));
     }
 
@@ -51,23 +51,25 @@ public static partial class TableFiles
     public static string WriteFrom(IReadOnlyList<string> files)
     {
         if (files.Count > 1 && files.All(PatientSqlQuery.IsCsv))
-            return WriteReading(files, marks: []);
+            return WriteReading(files, missingMarkers: []);
         return WriteNames(files);
     }
 
     /// <summary>The call that reads files of one format.</summary>
-    /// <param name="marks">The texts that stand for a missing value.</param>
-    public static string WriteReading(IReadOnlyList<string> files, IReadOnlyList<string> marks, params string[] options)
+    /// <param name="missingMarkers">The texts that stand for a missing value.</param>
+    public static string WriteReading(
+        IReadOnlyList<string> files, IReadOnlyList<string> missingMarkers, params string[] options)
     {
         List<string> arguments = [WriteNames(files)];
-        if (marks.Count > 0)
-            arguments.Add($"nullstr = {WriteMarks(marks)}");
+        if (missingMarkers.Count > 0)
+            arguments.Add($"nullstr = {WriteMarks(missingMarkers)}");
         return $"{PatientSqlQuery.ReaderOf(files[0])}({string.Join(", ", arguments.Concat(options))})";
     }
 
-    /// <summary>The value of <c>nullstr</c>. Without the empty text, empty cells would make words of a column of
-    /// numbers.</summary>
-    public static string WriteMarks(IEnumerable<string> marks) => $"['', {string.Join(", ", marks.Select(Sql.Text))}]";
+    /// <summary>Builds the value of <c>nullstr</c>. It includes the empty string; otherwise empty cells would turn a
+    /// numeric column into text.</summary>
+    public static string WriteMarks(IEnumerable<string> missingMarkers) =>
+        $"['', {string.Join(", ", missingMarkers.Select(Sql.Text))}]";
 
     /// <summary>The types that read these columns as text.</summary>
     public static string WriteAsText(IEnumerable<string> columns) =>
@@ -79,6 +81,7 @@ public static partial class TableFiles
     private static bool HasCsvEnding(string file) =>
         Path.GetFileName(file).ToLowerInvariant().Split('.').Intersect(["csv", "tsv"]).Any();
 
+    // Documentation, scripts and logs: README, LICENSE.txt, job.conf, export.py.
     [GeneratedRegex(@"(?i)^(readme|licen[cs]e)\b|\.(conf|md|html|pdf|docx|log|sh|py|r|sql|ipynb)$")]
     private static partial Regex NoTable();
 }

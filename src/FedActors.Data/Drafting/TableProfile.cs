@@ -4,7 +4,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 
-/// <summary>A first look at a person's own table, and the draft of a query for it.</summary>
+/// <summary>Profiles a user's local table, and drafts a query for it.</summary>
 public sealed class TableProfile
 {
     private readonly string[] _files;
@@ -19,16 +19,16 @@ public sealed class TableProfile
     {
         _files = [.. names.SelectMany(TableFiles.List)];
         _source = TableFiles.ChooseSource(_files, query);
-        var read = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
+        var result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
         if (AreCsv)
             _marks.AddRange(
-                read.Table.Columns.SelectMany(column => column.Words).Where(ColumnChecks.IsMissingMark).Distinct());
+                result.Table.Columns.SelectMany(column => column.Words).Where(ColumnChecks.IsMissingMark).Distinct());
         if (_marks.Count > 0)
         {
             _source = _source with { Query = $"SELECT * FROM {TableFiles.WriteReading(FullPaths, _marks)}" };
-            read = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
+            result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
         }
-        (Table, _otherTypes) = read;
+        (Table, _otherTypes) = result;
     }
 
     public Table Table { get; }
@@ -55,21 +55,23 @@ public sealed class TableProfile
     public QueryDraft DraftQuery(string folder)
     {
         var relative = _files.Select(file => Path.GetRelativePath(folder, file)).ToList();
-        var points = ListIdsWithPoints();
-        var draft = new QueryDraft(WriteFrom(relative, points), Table)
+        var decimalIdColumns = ListIdsWithPoints();
+        var draft = new QueryDraft(WriteFrom(relative, decimalIdColumns), Table)
         {
-            Points = AreCsv ? [] : points,
+            Points = AreCsv ? [] : decimalIdColumns,
             Others = [.. _otherTypes.Keys],
         };
         if (!HasFileNames)
             return draft;
-        var place = WritePlaceOfFile(relative);
-        var all = TableFiles.WriteReading(FullPaths, _marks, "filename = true");
-        var places = _source with { Query = $"SELECT {place} AS {Sql.Name(place)} FROM {all}" };
-        return draft with { Files = PatientSqlQuery.ReadAny(places).Table.Columns[0] };
+        var hospitalExpression = WritePlaceOfFile(relative);
+        var readerCall = TableFiles.WriteReading(FullPaths, _marks, "filename = true");
+        var hospitalSource =
+            _source with { Query = $"SELECT {hospitalExpression} AS {Sql.Name(hospitalExpression)} FROM {readerCall}" };
+        return draft with { Files = PatientSqlQuery.ReadAny(hospitalSource).Table.Columns[0] };
     }
 
-    // Each hospital has a folder, or a file.
+    // Returns the SQL that derives the hospital from a file's path: the folder name if file names repeat across
+    // folders, else the file name.
     private static string WritePlaceOfFile(List<string> files)
     {
         var hasFolders = files.Select(Path.GetDirectoryName).Distinct().Count() > 1;
@@ -85,13 +87,13 @@ public sealed class TableProfile
         return ColumnChecks.PointsAdvice(column, Table) is { } advice ? profile with { Remark = advice } : profile;
     }
 
-    private string WriteFrom(List<string> files, List<string> points)
+    private string WriteFrom(List<string> files, List<string> decimalIdColumns)
     {
         if (files.Count == 0)
             return $"({_source.Query})";
         List<string> options = [];
-        if (AreCsv && points.Count > 0)
-            options.Add($"types = {TableFiles.WriteAsText(points)}");
+        if (AreCsv && decimalIdColumns.Count > 0)
+            options.Add($"types = {TableFiles.WriteAsText(decimalIdColumns)}");
         if (HasFileNames)
             options.Add("filename = true");
         if (options.Count == 0 && _marks.Count == 0)
@@ -105,6 +107,6 @@ public sealed class TableProfile
         var query = "SELECT string_agg(column_name, chr(10)) FROM "
             + $"(DESCRIBE SELECT * FROM (\n{_source.Query}\n)) WHERE column_type IN ('DOUBLE', 'FLOAT')";
         var names = PatientSqlQuery.ReadAny(_source with { Query = query }).Table.Columns[0];
-        return [.. names.Words.SelectMany(word => word.Split('\n')).Where(QueryDraft.IsName)];
+        return [.. names.Words.SelectMany(text => text.Split('\n')).Where(QueryDraft.IsName)];
     }
 }

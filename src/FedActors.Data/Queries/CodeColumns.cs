@@ -17,7 +17,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 
-/// <summary>Keeps the codes in a query's files as the files spell them.</summary>
+/// <summary>Ensures that codes which look like numbers keep the spelling that they have in the query's files.</summary>
 /// <param name="isCopied">Whether the caller only repeats a column of the result. Null: it repeats none.</param>
 /// <param name="where">The query, for faults.</param>
 internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func<string, bool>? isCopied, string where)
@@ -30,33 +30,34 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
 
     /// <summary>The option of read_csv that reads the codes as text. Empty if no option is needed.</summary>
     /// <param name="arguments">The files and all other options of the call.</param>
-    /// <param name="given">The names of the options that the query gives.</param>
-    /// <param name="hexadecimal">The columns with codes such as 0x1F.</param>
-    public string OptionFor(string arguments, IReadOnlySet<string> given, IReadOnlyCollection<string> hexadecimal)
+    /// <param name="givenOptions">The names of the options that the query gives.</param>
+    /// <param name="hexadecimalColumns">The columns with codes such as 0x1F.</param>
+    public string OptionFor(
+        string arguments, IReadOnlySet<string> givenOptions, IReadOnlyCollection<string> hexadecimalColumns)
     {
-        if (!uses.HasCodes && isCopied is null && hexadecimal.Count == 0)
+        if (!uses.HasCodes && isCopied is null && hexadecimalColumns.Count == 0)
             return "";
-        var hasAllTypes = given.Overlaps(["columns", "all_varchar"]);
-        var mayAddTypes = !hasAllTypes && !given.Overlaps(["types", "dtypes", "column_types"]);
-        var asText = new List<string>();
+        var hasAllTypes = givenOptions.Overlaps(["columns", "all_varchar"]);
+        var mayAddTypes = !hasAllTypes && !givenOptions.Overlaps(["types", "dtypes", "column_types"]);
+        var rawTextTable = hasAllTypes ? $"read_csv({arguments})" : $"read_csv({arguments}, all_varchar = true)";
+        var textTypeEntries = new List<string>();
         foreach (var (name, type) in SqlStatements.TryTypesOf(connection, $"FROM read_csv({arguments})"))
         {
-            var isText = mayAddTypes && IsCode(name, type, hexadecimal);
+            var isText = mayAddTypes && IsCode(name, type, hexadecimalColumns);
             if (isText)
-                asText.Add($"{Sql.Text(name)}: 'VARCHAR'");
-            _columns.Add(new CsvColumn(
-                name, isText ? "VARCHAR" : type,
-                $"read_csv({arguments}{(hasAllTypes ? "" : ", all_varchar = true")})",
-                type == "VARCHAR" && !hasAllTypes
-                    && (mayAddTypes || !arguments.Contains($"{Sql.Text(name)}:", StringComparison.OrdinalIgnoreCase))));
+                textTypeEntries.Add($"{Sql.Text(name)}: 'VARCHAR'");
+            var isGuessedText = type == "VARCHAR" && !hasAllTypes
+                && (mayAddTypes || !arguments.Contains($"{Sql.Text(name)}:", StringComparison.OrdinalIgnoreCase));
+            _columns.Add(new CsvColumn(name, isText ? "VARCHAR" : type, rawTextTable, isGuessedText));
         }
-        return asText.Count == 0 ? "" : $", types = {{{string.Join(", ", asText)}}}";
+        return textTypeEntries.Count == 0 ? "" : $", types = {{{string.Join(", ", textTypeEntries)}}}";
     }
 
-    // Other whole numbers keep their spelling anyway. A copied date needs no guess of its format.
-    private bool IsCode(string name, string type, IReadOnlyCollection<string> hexadecimal) => type switch
+    // Integers keep their spelling unless they are hexadecimal. A date that is only copied is read as text, so that its
+    // format need not be guessed.
+    private bool IsCode(string name, string type, IReadOnlyCollection<string> hexadecimalColumns) => type switch
     {
-        "BIGINT" => hexadecimal.Contains(name),
+        "BIGINT" => hexadecimalColumns.Contains(name),
         "DATE" or "TIMESTAMP" => IsCopied(name) && !uses.IsUsed(name),
         "DOUBLE" or "BOOLEAN" => uses.IsOnlyText(name, type == "DOUBLE") || IsCopied(name) && uses.IsUntouched(name),
         _ => false,
@@ -70,8 +71,10 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     /// <exception cref="FaultException">FA-2005: the query would take numbers for text, or see quotes.</exception>
     public void CheckTexts(string table, List<(string Name, string Type)> types)
     {
-        var all = string.Join(", ", types.Select(column => $"{column.Name} {column.Type}"));
-        CheckTexts(table, types, [], name => Regex.IsMatch(all, $@"(?i)(?<!\w){Regex.Escape(name)}""? STRUCT\("));
+        var typeDescription = string.Join(", ", types.Select(column => $"{column.Name} {column.Type}"));
+        // For the name lab, the pattern matches: lab STRUCT(value DOUBLE).
+        CheckTexts(
+            table, types, [], name => Regex.IsMatch(typeDescription, $@"(?i)(?<!\w){Regex.Escape(name)}""? STRUCT\("));
     }
 
     // parents: the fields that contain these columns, the outermost first.
@@ -83,7 +86,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         {
             var column = Sql.Name(name);
             var path = string.Join('.', [.. parents, name]);
-            var written = parent is null ? column : "FIELD";
+            var shownName = parent is null ? column : "FIELD";
             if (type == "VARCHAR" && parent is null && uses.IsRanked(name) && !uses.IsConverted(name)
                 && HasOtherOrder(name, table))
                 throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
@@ -96,7 +99,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                     $"'{path}' has the type JSON, for example because it has both numbers and texts. So its texts "
                         + "keep their quotes. Joins, groups and comparisons with it would be wrong.", where,
-                    $"For a text, write ({written} ->> '$'). For a number, write TRY_CAST({written} AS DOUBLE)."));
+                    $"For a text, write ({shownName} ->> '$'). For a number, write TRY_CAST({shownName} AS DOUBLE)."));
             if (!type.StartsWith("STRUCT(", StringComparison.Ordinal)
                 || !type.Contains(" JSON", StringComparison.Ordinal))
                 continue;
@@ -115,16 +118,16 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         foreach (var column in _columns.Where(one => one.Type == "BOOLEAN" && uses.IsCast(one.Name, isNumber: false)))
             CheckWords(column);
         if (_columns.Find(one => IsPlainText(one) && uses.IsRanked(one.Name) && HasOtherOrder(one.Name, one.Spellings))
-            is { } ranked)
-            throw OtherOrder(ranked.Name, "decimal commas or words such as NA make this column text",
+            is { } rankedColumn)
+            throw OtherOrder(rankedColumn.Name, "decimal commas or words such as NA make this column text",
                 "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
                     + "read_csv('FILE', nullstr = ['', 'NA']). Or convert the column",
-                $"read_csv('FILE', types = {{{Sql.Text(ranked.Name)}: 'VARCHAR'}})");
-        var namesakes = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
+                $"read_csv('FILE', types = {{{Sql.Text(rankedColumn.Name)}: 'VARCHAR'}})");
+        var naturalJoinColumns = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
         // If one side of a comparison is a number, DuckDB makes numbers of the other side too.
-        foreach (var compared in uses.Comparisons.Select(has => _columns.FindAll(one => has(one.Name)))
-            .Concat(namesakes))
+        foreach (var compared in uses.Comparisons.Select(involves => _columns.FindAll(one => involves(one.Name)))
+            .Concat(naturalJoinColumns))
         {
             if (compared.Exists(IsNumber) && compared.Exists(one => one.Type is "DOUBLE" or "VARCHAR"))
                 Check(compared, keepsSpelling: false);
@@ -135,7 +138,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
 
     private static bool IsNumber(CsvColumn column) => column.Type is "DOUBLE" or "BIGINT";
 
-    // A query that converts the column has probably noticed the trouble.
+    // A query that converts the column explicitly is assumed to handle its non-numeric values.
     private bool IsPlainText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
 
     // Whether most texts of the column are numbers, and sort differently as text.
@@ -146,9 +149,9 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
               FROM (SELECT DISTINCT {Sql.Name(name)} AS word FROM {table}) WHERE word IS NOT NULL)
         """) is true;
 
-    private FaultException OtherOrder(string name, string why, string convert, string asCodes) => new(new Fault(
+    private FaultException OtherOrder(string name, string cause, string convert, string asCodes) => new(new Fault(
         AnalysisFaults.ValueNotAllowed,
-        $"The query compares the values of '{name}', as max does. But {why}, and as text 9 is larger than 10.", where,
+        $"The query compares the values of '{name}', as max does. But {cause}, and as text 9 is larger than 10.", where,
         $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
             + $"If the column holds codes, write: {asCodes}."));
 

@@ -5,10 +5,9 @@ using static FedActors.Data.Queries.SqlSyntaxTree;
 
 namespace FedActors.Data.Queries;
 
-/// <summary>
-/// Finds out from a query's syntax tree which columns hold codes. Columns are known by their names only, so columns
-/// with the same name in different tables count as one.
-/// </summary>
+/// <summary>Walks a query's syntax tree (DuckDB's JSON form) and records how each column is used. The result tells
+/// which columns hold codes, such as the diagnosis 250.00, that must be read as text rather than as numbers. Columns
+/// are identified by name only, so columns of the same name in different tables are treated as one.</summary>
 internal sealed class ColumnUses
 {
     // Stands for columns whose names the tree does not show, as in COLUMNS('icd.*').
@@ -33,13 +32,13 @@ internal sealed class ColumnUses
         Neutral,
         Number,
 
-        /// <summary>Stands in the result as it is.</summary>
+        /// <summary>The column is returned unchanged.</summary>
         Returned,
 
         /// <summary>The column itself is cast to text.</summary>
         Cast,
 
-        /// <summary>The column is cast to text only to be compared with a word.</summary>
+        /// <summary>The column is cast to text only to be compared with a non-numeric string.</summary>
         ComparedWithWord,
 
         /// <summary>The value becomes text, so its spelling matters.</summary>
@@ -74,7 +73,8 @@ internal sealed class ColumnUses
         return HasNaturalJoin || _uses.Exists(one => names.Contains(one.Column)) || _compared.Exists(names.Overlaps);
     }
 
-    /// <summary>For each comparison of columns with each other: whether a column takes part.</summary>
+    /// <summary>One predicate for each comparison between columns. It tells whether a given column is an
+    /// operand.</summary>
     public IEnumerable<Predicate<string>> Comparisons =>
         _compared.Select(names => (Predicate<string>)(column => NamesOf(column).Overlaps(names)));
 
@@ -95,8 +95,11 @@ internal sealed class ColumnUses
     public bool BecomesText(string column) => Has(NamesOf(column), Use.Text);
 
     /// <summary>Whether different values of the column must stay different.</summary>
-    public bool IsKey(string column) => NamesOf(column).Concat(NamesOf(Any)).ToList() is var names
-        && (Has(names, Use.Key) || Has(names, Use.Text));
+    public bool IsKey(string column)
+    {
+        var names = NamesOf(column).Concat(NamesOf(Any)).ToList();
+        return Has(names, Use.Key) || Has(names, Use.Text);
+    }
 
     /// <summary>Whether the order of the column's values decides a result, as in max.</summary>
     public bool IsRanked(string column) => NamesOf(column).Overlaps(_ranked);
@@ -110,7 +113,7 @@ internal sealed class ColumnUses
     /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
     public bool SeesQuotesOf(string field) => !NamesOf(field).Overlaps(_unquoted)
         && (IsConverted(field) || IsRanked(field) || IsKey(field) || HasNaturalJoin
-            || Comparisons.Any(has => has(field)) || NamesOf(field).Overlaps(_comparedWithText)
+            || Comparisons.Any(involves => involves(field)) || NamesOf(field).Overlaps(_comparedWithText)
             || Has(NamesOf(field), Use.ComparedWithWord));
 
     /// <summary>The same for a field inside another field, such as lab.value.</summary>
@@ -129,7 +132,7 @@ internal sealed class ColumnUses
     {
         if (node is JsonObject part && PathOf(part) is [.., var parent, var field])
         {
-            var alias = part.Text("alias") is { Length: > 0 } own ? own : field;
+            var alias = part.Text("alias") is { Length: > 0 } explicitAlias ? explicitAlias : field;
             part.Clear();
             (part["class"], part["alias"], part["column_names"]) =
                 ("COLUMN_REF", alias, new JsonArray($"{parent}.{field}"));
@@ -147,18 +150,18 @@ internal sealed class ColumnUses
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
-        && !HasNaturalJoin && !Comparisons.Any(has => has(column));
+        && !HasNaturalJoin && !Comparisons.Any(involves => involves(column));
 
     private bool Has(ICollection<string> names, Use use) =>
         _uses.Exists(one => one.Use == use && names.Any(name => Same(name, one.Column)));
 
-    // An alias can have another alias.
+    // Returns the transitive closure, because an alias can itself be aliased.
     private HashSet<string> NamesOf(string column)
     {
         var names = new HashSet<string>([column], StringComparer.OrdinalIgnoreCase);
-        for (var known = 0; known < names.Count;)
+        for (var previousCount = 0; previousCount < names.Count;)
         {
-            known = names.Count;
+            previousCount = names.Count;
             names.UnionWith(_aliases.Where(one => names.Contains(one.Column)).Select(one => one.Alias));
         }
         return names;
@@ -172,13 +175,13 @@ internal sealed class ColumnUses
             return;
         if (use == Use.Cast && part.ContainsKey("column_names"))
             _uses.Add((ColumnsIn(part).Single(), Use.Cast));
-        var own = use switch
+        var effectiveUse = use switch
         {
             Use.Cast => endsAsNumber ? Use.Neutral : Use.Text,
             Use.Selected => part.ContainsKey("column_names") ? Use.Key : Use.Neutral,
             _ => use,
         };
-        _uses.AddRange(ColumnsIn(part).Select(column => (column, own)));
+        _uses.AddRange(ColumnsIn(part).Select(column => (column, effectiveUse)));
         AddAliases(part);
         AddRankings(part);
         AddConversions(part);
@@ -200,11 +203,11 @@ internal sealed class ColumnUses
     {
         foreach (var (field, child) in part)
         {
-            var before = _uses.Count;
+            var firstNewUse = _uses.Count;
             Visit(child, UseIn(part, field), endsAsNumber || part.ContainsKey("cast_type") && !IsCastToText(part));
             // A * beside a cast returns the column too.
             if (field is "select_list" or "where_clause")
-                _uses.AddRange(_uses[before..]
+                _uses.AddRange(_uses[firstNewUse..]
                     .Where(one => part.Selected().Any(item => Keeps(item!.AsObject(), one.Column)))
                     .Select(one => (one.Column, Use.Returned)));
         }
@@ -215,7 +218,7 @@ internal sealed class ColumnUses
         if ($"{part["alias"]}" is { Length: > 0 } alias && part.ContainsKey("class"))
             _aliases.AddRange(ColumnsIn(part).Select(column => (column, alias)));
         _aliases.AddRange(part.Items("rename_list").Select(one => ($"{one!["key"]!["column"]}", $"{one["value"]}")));
-        // These lists name columns by their places. VALUES has no column of a file.
+        // These lists rename columns by position, so the original name is unknown. A VALUES list reads no file.
         if ($"{(part["subquery"] ?? part["query"])?["node"]?["from_table"]?["type"]}" != "EXPRESSION_LIST")
             _aliases.AddRange(part.Items("column_name_alias").Concat(part.Items("aliases"))
                 .Concat(part.Items("unpivot_names")).Select(one => (Any, $"{one}")));
@@ -265,10 +268,11 @@ internal sealed class ColumnUses
             _expanded.Add(part.Text("relation_name"));
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
         _compared.AddRange(part.Items("using_columns").Select(one => new List<string> { $"{one}" }));
-        var operands = IsComparison(part) ? OperandsOf(part)
-            : $"{part["subquery_type"]}" == "ANY"
-                ? [part["child"], .. part["subquery"]!["node"].Selected()]
-            : [];
+        JsonNode?[] operands = [];
+        if (IsComparison(part))
+            operands = OperandsOf(part);
+        else if ($"{part["subquery_type"]}" == "ANY")
+            operands = [part["child"], .. part["subquery"]!["node"].Selected()];
         if (operands.SelectMany(ColumnsIn).ToList() is { Count: > 1 } columns)
             _compared.Add(columns);
     }

@@ -5,12 +5,14 @@ using static FedActors.Data.Queries.SqlSyntaxTree;
 
 namespace FedActors.Data.Queries;
 
-/// <summary>Searches a query for a part with which one patient can change the row of another.</summary>
+/// <summary>Walks a query's syntax tree to find a construct through which one patient's data can affect another
+/// patient's row, such as a window function, LIMIT, or an aggregate over several patients.</summary>
 internal sealed class CrossRowDependencySearch
 {
     private readonly HashSet<string> _aggregates;
 
-    // Each part of a long chain of WITH can read the part before it several times.
+    // Memoises visited subqueries. In a chain of CTEs, each can read its predecessor several times, which would take
+    // exponential time.
     private readonly Dictionary<(JsonNode Query, string Ids), List<Scan>> _searched = [];
     private bool _namesIds;
     private string? _found;
@@ -18,35 +20,35 @@ internal sealed class CrossRowDependencySearch
     private CrossRowDependencySearch(HashSet<string> aggregates) => _aggregates = aggregates;
 
     /// <summary>One place where the query reads a table or a file.</summary>
-    /// <param name="Ids">The expressions that identify the patient there. Empty for a list of codes.</param>
+    /// <param name="Ids">The expressions that identify the patient in this table. Empty for a lookup table.</param>
     private sealed record Scan(string Schema, string Table, List<QueryTerm> Ids);
 
     /// <summary>A query after FROM or in WITH.</summary>
     /// <param name="Outputs">The names of its columns, after a list such as t(a, b) has renamed them.</param>
-    /// <param name="With">The named queries that it can read.</param>
+    /// <param name="With">The common table expressions in its scope.</param>
     private sealed record Subquery(JsonNode Query, List<string> Outputs, ImmutableDictionary<string, Subquery> With)
     {
         public Subquery Renamed(List<string> names) =>
             this with { Outputs = [.. names, .. Outputs.Where((name, k) => k >= names.Count || name == Star)] };
     }
 
-    /// <summary>The first part that can mix patients, in words; null if there is none.</summary>
+    /// <summary>Returns a description of the first construct that can mix patients, or null if there is none.</summary>
     /// <param name="tree">DuckDB's syntax tree of the query.</param>
     /// <param name="aggregates">The names of functions that combine rows.</param>
     public static string? Find(JsonNode tree, HashSet<string> aggregates)
     {
         var search = new CrossRowDependencySearch(aggregates);
-        var nothing = ImmutableDictionary.Create<string, Subquery>(StringComparer.OrdinalIgnoreCase);
+        var emptyScope = ImmutableDictionary.Create<string, Subquery>(StringComparer.OrdinalIgnoreCase);
         foreach (var statement in tree.Items("statements"))
-            search.InQuery(statement!["node"]!, [QueryTerm.Of(PatientRoles.Patient)], nothing);
+            search.InQuery(statement!["node"]!, [QueryTerm.Of(PatientRoles.Patient)], emptyScope);
         return search._found;
     }
 
     // ids: the expressions over the query's result that identify the patient.
     private List<Scan> InQuery(JsonNode query, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
-        if (_searched.TryGetValue((query, string.Concat(ids)), out var known))
-            return known;
+        if (_searched.TryGetValue((query, string.Concat(ids)), out var cachedScans))
+            return cachedScans;
         foreach (var named in query["cte_map"].Items("map"))
             with = with.SetItem(named.Text("key"),
                 SubqueryOf(named!["value"]!["query"]!["node"]!, with).Renamed(named["value"].Names("aliases")));
@@ -66,10 +68,10 @@ internal sealed class CrossRowDependencySearch
             && !(HoldAnId(left.Outputs(), ids) && HoldAnId(right.Outputs(), idsOfRight)))
             _found ??= $"{kind} without the column patient";
         // The second part of a recursive query reads the rows of the first part.
-        var withLeft = union.Text("cte_name") is [_, ..] name
+        var recursiveScope = union.Text("cte_name") is [_, ..] name
             ? with.SetItem(name, SubqueryOf(left, with).Renamed(union.Names("aliases")))
             : with;
-        return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, withLeft)];
+        return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, recursiveScope)];
     }
 
     private List<Scan> InSelect(JsonNode select, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
@@ -79,40 +81,44 @@ internal sealed class CrossRowDependencySearch
             _found ??= "something that this program cannot check";
             return [];
         }
-        var patients = new PatientIds(select, ids, table => SubqueryIn(table, with)?.Outputs ?? []);
-        _namesIds |= patients.AreListed;
+        var patientIds = new PatientIds(select, ids, table => SubqueryIn(table, with)?.Outputs ?? []);
+        _namesIds |= patientIds.AreListed;
         var isPivot = select.Text("type") == "PIVOT";
-        Search(select, isPivot ? HoldAnId(select.Names("groups"), ids) : IsGrouped(select, patients));
-        return InFrom(from);
+        Search(select, isPivot ? HoldAnId(select.Names("groups"), ids) : IsGrouped(select, patientIds));
+        return VisitFrom(from);
 
-        List<Scan> InFrom(JsonNode table)
+        List<Scan> VisitFrom(JsonNode table)
         {
             if (table.Text("type") == "PIVOT")
-                return InSelect(table, patients.In(table), with);
+                return InSelect(table, patientIds.In(table), with);
             Search(table, isGrouped: false);
             if (table.Text("type") == "JOIN")
-                return Joined(InFrom(table["left"]!), InFrom(table["right"]!), _namesIds && !patients.HaveParts);
+                return Joined(
+                    VisitFrom(table["left"]!), VisitFrom(table["right"]!), _namesIds && !patientIds.HaveParts);
             if (SubqueryIn(table, with) is var (query, outputs, scope))
-                return InQuery(query, ByPlace(patients.In(table), outputs, query.Outputs()), scope);
-            return NameOf(table) is [_, ..] name ? [new Scan(table.Text("schema_name"), name, patients.In(table))] : [];
+                return InQuery(query, ByPlace(patientIds.In(table), outputs, query.Outputs()), scope);
+            return NameOf(table) is [_, ..] name
+                ? [new Scan(table.Text("schema_name"), name, patientIds.In(table))]
+                : [];
         }
     }
 
-    // knowsCodes: whether a table without ids is a list of codes. Else it may hold patients.
-    private List<Scan> Joined(List<Scan> left, List<Scan> right, bool knowsCodes)
+    // allowsLookupTables: whether a table without patient ids is known to be a lookup table. Otherwise it may hold
+    // patients.
+    private List<Scan> Joined(List<Scan> left, List<Scan> right, bool allowsLookupTables)
     {
-        if (left.Find(one => right.Exists(other => IsSameTable(one, other) && !MayMeet(one, other, knowsCodes)))
-            is { } twice)
-            _found ??= $"a join of the table {Path.GetFileName(twice.Table)} with itself, not by patient";
+        if (left.Find(one => right.Exists(other => IsSameTable(one, other) && !MayMeet(one, other, allowsLookupTables)))
+            is { } selfJoined)
+            _found ??= $"a join of the table {Path.GetFileName(selfJoined.Table)} with itself, not by patient";
         return [.. left, .. right];
 
         static bool IsSameTable(Scan one, Scan other) => Same(one.Table, other.Table)
             && (Same(one.Schema, other.Schema) || one.Schema.Length == 0 || other.Schema.Length == 0);
     }
 
-    private static bool MayMeet(Scan one, Scan other, bool knowsCodes) => (one.Ids, other.Ids) switch
+    private static bool MayMeet(Scan one, Scan other, bool allowsLookupTables) => (one.Ids, other.Ids) switch
     {
-        ([], []) => knowsCodes,
+        ([], []) => allowsLookupTables,
         ([], _) or (_, []) => false,
         // One file of FHIR can hold a patient and the patient's findings.
         _ => one.Ids.Intersect(other.Ids).Any() || one.Ids.Concat(other.Ids).SelectMany(id => id.Columns).Any(column =>
@@ -128,7 +134,7 @@ internal sealed class CrossRowDependencySearch
             Search(child, isGrouped);
     }
 
-    // The methods above search these parts.
+    // These children have their own scope of patient ids. VisitQuery and VisitSelect handle them.
     private static bool HasOwnIds(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
         && child.GetPropertyName() is "cte_map" or "from_table" or "source" or "subquery" or "left" or "right";
 
@@ -162,11 +168,11 @@ internal sealed class CrossRowDependencySearch
     private bool IsAggregate(string function) => _aggregates.Contains(function)
         || function.Split('_').Any(word => word.EndsWith("agg", StringComparison.Ordinal));
 
-    private bool IsGrouped(JsonNode select, PatientIds patients)
+    private bool IsGrouped(JsonNode select, PatientIds patientIds)
     {
         List<JsonNode> items = [.. select.Selected().OfType<JsonNode>()];
         if (select.Text("aggregate_handling") == "FORCE_AGGREGATES")            // GROUP BY ALL
-            return patients.FollowFrom(items.Where(item => !item.OwnParts().Select(FunctionOf).Any(IsAggregate)));
+            return patientIds.FollowFrom(items.Where(item => !item.OwnParts().Select(FunctionOf).Any(IsAggregate)));
         // A group can name an item of the SELECT by its place or by its alias.
         var groups = select.Items("group_expressions").Select(group => items
             .Where((item, k) => group!["value"].Text("value") == $"{k + 1}"
@@ -174,15 +180,15 @@ internal sealed class CrossRowDependencySearch
             .Append(group!)).ToList();
         // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
         return select.Items("group_sets") is { Count: > 0 } sets
-            && sets.All(set => patients.FollowFrom(set.Children().SelectMany(place => groups[(int)place])));
+            && sets.All(set => patientIds.FollowFrom(set.Children().SelectMany(groupIndex => groups[(int)groupIndex])));
     }
 
-    // Gives each column the name that its place has in another list. The places after a star are not known.
-    private static List<QueryTerm> ByPlace(List<QueryTerm> ids, List<string> names, List<string> others) =>
+    // Renames each column to the name at the same position in the new list. Positions after a star are unknown.
+    private static List<QueryTerm> ByPlace(List<QueryTerm> ids, List<string> names, List<string> newNames) =>
         ids.ConvertAll(id => id.With(column =>
-            names.FindIndex(name => Same(name, column)) is >= 0 and var index && index < others.Count
-            && !names[..index].Concat(others[..(index + 1)]).Contains(Star)
-                ? QueryTerm.Of(others[index])
+            names.FindIndex(name => Same(name, column)) is >= 0 and var index && index < newNames.Count
+            && !names[..index].Concat(newNames[..(index + 1)]).Contains(Star)
+                ? QueryTerm.Of(newNames[index])
                 : QueryTerm.Of(column))!);
 
     private static bool HoldAnId(List<string> columns, List<QueryTerm> ids) =>
@@ -203,9 +209,16 @@ internal sealed class CrossRowDependencySearch
     }
 
     // The name of a table, or the last file of a function such as read_csv. Empty for other functions.
-    private static string NameOf(JsonNode table) => !ReadsFile(table) ? table.Text("table_name")
-        : table["function"].Items("children").FirstOrDefault(argument => argument.Text("class") != "COMPARISON")
-            ?.OwnParts().LastOrDefault(part => part.Text("class") == "CONSTANT")?["value"].Text("value") ?? "";
+    private static string NameOf(JsonNode table)
+    {
+        if (!ReadsFile(table))
+            return table.Text("table_name");
+        // The tree shows a named option, such as header = true, as a comparison.
+        var files = table["function"].Items("children")
+            .FirstOrDefault(argument => argument.Text("class") != "COMPARISON");
+        var lastFile = files?.OwnParts().LastOrDefault(part => part.Text("class") == "CONSTANT");
+        return lastFile?["value"].Text("value") ?? "";
+    }
 
     private static bool ReadsFile(JsonNode table) => FunctionOf(table["function"]).Split('_')[0] is "read" or "parquet";
 

@@ -1,6 +1,6 @@
 //  A CSV file, before the database reads it
 //      This class only finds facts for refusals. It repairs nothing.
-//  Letters:    plain letters are the same in UTF-8 and in Latin-1. All others need the name of the encoding.
+//  Encoding:   ASCII characters are the same in UTF-8 and in Latin-1. All others need the name of the encoding.
 //  Last line:  a total or a remark is not a patient.
 
 using System.Collections.Immutable;
@@ -14,7 +14,7 @@ namespace FedActors.Data.Queries;
 /// <summary>What the first and the last lines of a CSV file say about it.</summary>
 internal sealed partial class CsvFile(string path, CsvDialect dialect)
 {
-    /// <summary>The encoding of a file whose letters have the same bytes in UTF-8 and in Latin-1.</summary>
+    /// <summary>The encoding of a pure ASCII file, which is valid both as UTF-8 and as Latin-1.</summary>
     public const string Plain = "ascii";
 
     /// <summary>Some lines are in UTF-8 and others in Latin-1.</summary>
@@ -23,7 +23,7 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     /// <summary>Latin-1 with dashes, curly quotes or the euro sign. The database cannot read it.</summary>
     public const string Windows = "windows-1252";
 
-    // These win over a comma, which can be a part of a name or of a number.
+    // These delimiters take precedence over a comma, which can also occur in a name or a number.
     private const string OtherMarks = "\t;|";
 
     private const int PartBytes = 1 << 16, MarkBytes = 1 << 21;
@@ -34,15 +34,18 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     // With fewer lines, nothing about the last one is unusual.
     private const int EnoughLines = 5;
 
-    // A total can name its group: Subtotal ward 3.
+    // The label of a summary line: "Total", "Mean:", "Subtotal ward 3". Only subtotals and grand totals may have
+    // further text.
     [GeneratedRegex(@"^((?<word>(sub|grand)[ -]?total)\b.*|(total|totals|sum|mean|average|median|"
         + @"summe|gesamt|mittelwert|somme|moyenne|totale|totaal|suma)\s*:?)$",
         RegexOptions.IgnoreCase)]
     private static partial Regex Summary();
 
+    // A run of letters or of digits. P17 has the runs P and 17.
     [GeneratedRegex(@"\p{L}+|\d+")]
     private static partial Regex Runs();
 
+    // A hexadecimal or binary literal: 0x1F, 0b101.
     [GeneratedRegex(@"\b0(x[0-9a-f]+|b[01]+)\b", RegexOptions.IgnoreCase)]
     private static partial Regex Hexadecimal();
 
@@ -65,7 +68,7 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
 
     /// <summary>The character between the cells: the declared one, or that of the first line that has one.</summary>
     public char Mark => dialect.Delimiter is [var declared, ..] ? declared
-        : FirstLines.SelectMany(line => $"{OtherMarks},".Where(mark => Cells(line, mark).Length > 1))
+        : FirstLines.SelectMany(line => $"{OtherMarks},".Where(delimiter => Cells(line, delimiter).Length > 1))
             .FirstOrDefault(',');
 
     /// <summary>Whether a cell of the header is a number, so that the first line is probably a patient.</summary>
@@ -90,8 +93,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         (string Text, bool IsCut) part, Func<string, bool> isWanted)
     {
         var header = Header;
-        var mark = Mark;
-        return part.Text.Split('\n').Skip(1).SkipLast(part.IsCut ? 1 : 0).Select(line => Cells(line, mark))
+        var delimiter = Mark;
+        return part.Text.Split('\n').Skip(1).SkipLast(part.IsCut ? 1 : 0).Select(line => Cells(line, delimiter))
             .Where(cells => cells.Length == header.Length)
             .SelectMany(cells => header.Zip(cells).Where(one => isWanted(one.Second))).Distinct();
     }
@@ -106,24 +109,34 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
             .Where(line => line.Length > 0 && line.Count(letter => letter == '"') % 2 == 0).ToList();
         if (lines.Count <= EnoughLines || lines[^1].StartsWith('#'))
             return null;
-        var mark = Mark;
-        var last = Cells(lines[^1], mark);
-        var above = lines.SkipLast(1).Select(line => Cells(line, mark)).ToList();
+        var delimiter = Mark;
+        var last = Cells(lines[^1], delimiter);
+        var precedingLines = lines.SkipLast(1).Select(line => Cells(line, delimiter)).ToList();
         // Each group of patients can end with a line of its own.
-        last = above.Append(last).FirstOrDefault(line => SubtotalIn(line).Length > 0, last);
-        var columns = above.CountBy(line => line.Length).MaxBy(one => one.Value).Key;
-        var others = above.FindAll(line => line.Length == columns);
-        if (columns < 2 || others.Count < EnoughLines)
+        last = precedingLines.Append(last).FirstOrDefault(line => SubtotalIn(line).Length > 0, last);
+        var columns = precedingLines.CountBy(line => line.Length).MaxBy(one => one.Value).Key;
+        var regularLines = precedingLines.FindAll(line => line.Length == columns);
+        if (columns < 2 || regularLines.Count < EnoughLines)
             return null;
         var isSummary = SubtotalIn(last).Length > 0
-            || Summary().IsMatch(last[0]) && !others.Exists(line => line[0] == last[0]);
-        var isUnusual = 20 * others.Count(line => Form(line[0]) == Form(last[0])) <= others.Count && Filled(last) > 0
-            && (2 * Filled(last) <= others.Min(Filled) || last.All(cell => cell == last[0])
-                || Enumerable.Range(1, last.Length - 1)
-                    .Any(k => IsNumber(last[k]) && !IsWhole(last[k]) && others.TrueForAll(line => IsWhole(line[k]))));
+            || Summary().IsMatch(last[0]) && !regularLines.Exists(line => line[0] == last[0]);
+        var isUnusual = LooksLikeFooter(last, regularLines);
         return last.Length < columns || isSummary || isUnusual
             ? new NoPatient(last, columns, Header is [var first, ..] ? first : "", SubtotalIn(last))
             : null;
+    }
+
+    // A footer's first cell has a shape that at most 5 % of the other lines share. In addition, the line is half
+    // empty, repeats one value, or has a fraction (such as a mean) in a column of integers.
+    private static bool LooksLikeFooter(ImmutableArray<string> cells, List<ImmutableArray<string>> regularLines)
+    {
+        var hasRareShape = 20 * regularLines.Count(line => Form(line[0]) == Form(cells[0])) <= regularLines.Count;
+        if (!hasRareShape || Filled(cells) == 0)
+            return false;
+        if (2 * Filled(cells) <= regularLines.Min(Filled) || cells.All(cell => cell == cells[0]))
+            return true;
+        return Enumerable.Range(1, cells.Length - 1)
+            .Any(k => IsNumber(cells[k]) && !IsWhole(cells[k]) && regularLines.TrueForAll(line => IsWhole(line[k])));
     }
 
     /// <summary>The name of the encoding for the database, or <see cref="Plain"/>.</summary>
@@ -155,7 +168,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         }
     }
 
-    /// <summary>Whether one of the first two bytes is 0, as for a plain letter in UTF-16.</summary>
+    /// <summary>Whether exactly one of the first two bytes is 0, as for an ASCII character in UTF-16 without a byte
+    /// order mark.</summary>
     public bool IsUnmarkedUtf16()
     {
         using var file = File.OpenRead(path);
@@ -198,11 +212,11 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     {
         using var text = new StreamReader(Unpack(path), Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
         var hasWindowsLetters = false;
-        var moreInUtf8 = 0;
+        var utf8LineSurplus = 0;
         while (text.ReadLine() is { } line)
         {
             if (!Ascii.IsValid(line))
-                moreInUtf8 += System.Text.Unicode.Utf8.IsValid(Encoding.Latin1.GetBytes(line)) ? 1 : -1;
+                utf8LineSurplus += System.Text.Unicode.Utf8.IsValid(Encoding.Latin1.GetBytes(line)) ? 1 : -1;
             hasWindowsLetters |= line.AsSpan().ContainsAnyInRange('\u0080', '\u009F');
             for (var at = line.IndexOf('\u00C3'); at >= 0; at = line.IndexOf('\u00C3', at + 1))
             {
@@ -210,14 +224,14 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
                     return Mixed;
             }
         }
-        if (moreInUtf8 >= 0)
+        if (utf8LineSurplus >= 0)
             return Mixed;
         if (hasWindowsLetters)
             return Windows;
         return "latin-1";
     }
 
-    // Null if a packed file is damaged. The database reports this.
+    // Returns null if a compressed file is damaged. The database reports that error later.
     private static T? Read<T>(string path, Func<Stream, T?> read)
         where T : class
     {
@@ -249,7 +263,7 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         return bytes[..file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
     }
 
-    // A packed file has no end to jump to.
+    // A compressed stream cannot seek, so read it to the end and keep the last two chunks.
     private static string LastPart(string path) => Text(Read<byte[]>(path, file =>
     {
         if (file.CanSeek)
@@ -269,13 +283,13 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
 
     private static string Text(ReadOnlySpan<byte> bytes)
     {
-        // In UTF-16, each second byte of a plain letter is 0. A part can begin or end inside a letter.
+        // In UTF-16, every other byte of ASCII text is 0. A chunk can begin or end inside a character.
         var text = Encoding.UTF8.GetString(bytes).Trim(Strange, '\uFEFF');
         return (text.Contains(Strange, StringComparison.Ordinal) ? Encoding.Latin1.GetString(bytes) : text)
             .Replace("\0", "", StringComparison.Ordinal);
     }
 
-    private static ImmutableArray<string> Cells(string line, char mark)
+    private static ImmutableArray<string> Cells(string line, char delimiter)
     {
         var cells = ImmutableArray.CreateBuilder<string>();
         var start = 0;
@@ -284,7 +298,7 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         {
             if (i < line.Length && line[i] == '"')
                 isQuoted = !isQuoted;
-            if (i < line.Length && (isQuoted || line[i] != mark))
+            if (i < line.Length && (isQuoted || line[i] != delimiter))
                 continue;
             cells.Add(line[start..i].Trim().Trim('"'));
             start = i + 1;
@@ -300,6 +314,6 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
 
     private static int Filled(ImmutableArray<string> cells) => cells.Count(cell => cell.Length > 0);
 
-    // P17 and P2041 have the same form, Total has another one.
+    // Replaces each run of letters by "a" and each run of digits by "0". P17 and P2041 both become "a0".
     private static string Form(string cell) => Runs().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
 }

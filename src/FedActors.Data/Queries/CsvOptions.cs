@@ -12,7 +12,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 
-/// <summary>Completes one call of read_csv.</summary>
+/// <summary>Validates the files of one read_csv call, and builds the options that the query does not declare
+/// itself.</summary>
 /// <param name="notes">Receives what the user should know about the files.</param>
 internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, ICollection<string> notes)
 {
@@ -27,17 +28,17 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         if (paths.Any(path => path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
             return options + Add("sample_size", "-1");
         ImmutableArray<CsvFile> files = [.. paths.Select(path => new CsvFile(path, dialect))];
-        Refuse(files.Select(CheckEncoding));
+        ThrowOnFirstMismatch(files.Select(CheckEncoding));
         CheckLastLines(files);
-        Refuse(files.AsParallel().AsOrdered().Select(file => file.FindMismatch()));
+        ThrowOnFirstMismatch(files.AsParallel().AsOrdered().Select(file => file.FindMismatch()));
         CheckHeaders(files);
         NoteHeaders(files);
         NoteComparedMarks(files);
 
         options += Add("quote", Sql.Text(dialect.Quote)) + Add("escape", Sql.Text(dialect.Escape));
         options += Add("comment", "''") + Add("skip", "0");
-        if (!Gives("delimiter", "sep") && files.Select(file => file.Mark).Distinct().ToList() is [var mark])
-            options += Add("delim", $"'{mark}'");
+        if (!Gives("delimiter", "sep") && files.Select(file => file.Mark).Distinct().ToList() is [var delimiter])
+            options += Add("delim", $"'{delimiter}'");
         if (HaveOtherOrder(files))
             options += ", union_by_name = true";
         if (Gives("decimal_separator") || files.Select(file => file.Scan?.Forms).Distinct().ToList() is not [not null])
@@ -53,9 +54,9 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
     // The query's own options always win.
     private string Add(string option, string value) => Gives(option) ? "" : $", {option} = {value}";
 
-    private void Refuse(IEnumerable<CsvMismatch?> findings)
+    private void ThrowOnFirstMismatch(IEnumerable<CsvMismatch?> findings)
     {
-        if (findings.FirstOrDefault(found => found is not null) is { } first)
+        if (findings.FirstOrDefault(detected => detected is not null) is { } first)
             throw new FaultException(new Fault(DataFaults.QueryFailed, first.What, source.Where, first.Fix));
     }
 
@@ -64,16 +65,16 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         const string Save = "Save the file in UTF-8.";
         if (file.IsUnmarkedUtf16())
             return new($"{file.Name} seems to be in UTF-16, but has no byte order mark.", Save);
-        var found = file.EncodingName();
-        if (found == dialect.Encoding || (found == CsvFile.Plain && dialect.Encoding != "utf-16"))
+        var detected = file.EncodingName();
+        if (detected == dialect.Encoding || (detected == CsvFile.Plain && dialect.Encoding != "utf-16"))
             return null;
-        return found switch
+        return detected switch
         {
             CsvFile.Mixed => new(
                 $"{file.Name} has lines in UTF-8 and lines in Latin-1, so the same word would have two forms.",
                 "Export the file again. If it was joined from several files, save each in UTF-8 first."),
             CsvFile.Windows => new($"{file.Name} is not in UTF-8, but probably in Windows-1252.", Save),
-            _ when Gives("encoding") => new($"{file.Name} is in {found}, but the query declares {dialect.Encoding}.",
+            _ when Gives("encoding") => new($"{file.Name} is in {detected}, but the query declares {dialect.Encoding}.",
                 "Give each encoding its own read_csv, and join them with UNION ALL BY NAME."),
             "utf-16" => new($"{file.Name} is not in UTF-8, but in UTF-16.",
                 $"{Save} Or write: read_csv('FILE', encoding = 'utf-16')."),
@@ -87,12 +88,12 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         if (dialect.DeclaresHeader)
             return;
         // R and pandas give the first column no name.
-        Refuse(files.Where(file => file.Header.Skip(1).Contains("")).Select(file => new CsvMismatch(
+        ThrowOnFirstMismatch(files.Where(file => file.Header.Skip(1).Contains("")).Select(file => new CsvMismatch(
             $"The first line of {file.Name} does not name every column.",
             "Declare this line in read_csv('FILE', ...). Titles above the table: skip = LINES. A patient: "
                 + "header = false. The names of the columns: header = true.")));
         if (files.Any(file => !file.BeginsWithPatient))
-            Refuse(files.Where(file => file.BeginsWithPatient).Select(file => new CsvMismatch(
+            ThrowOnFirstMismatch(files.Where(file => file.BeginsWithPatient).Select(file => new CsvMismatch(
                 $"{file.Name} has no line with the names of the columns, but other files have one.",
                 "Copy this line from another file.")));
     }
@@ -101,8 +102,8 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
     {
         if (Gives("skip", "header", "names", "column_names", "columns"))
             return;
-        if (files.Where(file => file.HasOnlyHeader).Select(file => file.Name).ToList() is [_, ..] empty)
-            notes.Add($"These files have names of columns, but no patients: {TruncatedList.Of(empty)}. "
+        if (files.Where(file => file.HasOnlyHeader).Select(file => file.Name).ToList() is [_, ..] emptyFiles)
+            notes.Add($"These files have names of columns, but no patients: {TruncatedList.Of(emptyFiles)}. "
                 + "If the export failed, repeat it.");
         // Check the first line only if it is the header. A title or a patient may have the same word twice.
         if (files[0] is { BeginsWithPatient: false } first
@@ -113,24 +114,32 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
                 : $"{first.Name} has two columns with the same name. The query adds a number to the second name.");
     }
 
-    // The query's result no longer shows that status = 'dead' has made false of NA.
+    // Warns if the query compares a column that has missing-value markers with a string. For example, status = 'dead'
+    // turns NA into false, and the result no longer shows that the value was missing.
     private void NoteComparedMarks(ImmutableArray<CsvFile> files)
     {
         if (Gives("nullstr"))
             return;
-        var compared = files.SelectMany(file => file.Header).Distinct().Where(name => name.Length > 0
-            && Regex.IsMatch(source.Query, $@"(?i)(?<!\w){Regex.Escape(name)}""?(::\w+)?[\s)]*"
-                + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'")).ToHashSet();
-        foreach (var marks in files.Where(file => compared.Overlaps(file.Header))
-            .SelectMany(file => file.MissingMarks()).Distinct().Where(one => compared.Contains(one.Column)
-                && !source.Query.Contains(Sql.Text(one.Cell), StringComparison.Ordinal))
-            .GroupBy(one => one.Column, one => Sql.Text(one.Cell)))
-            notes.Add($"The query compares '{marks.Key}' with a word. {marks.First()} in this column then counts as "
+        var comparedColumns = files.SelectMany(file => file.Header).Distinct()
+            .Where(name => name.Length > 0 && IsComparedWithString(name)).ToHashSet();
+        var markersByColumn = files.Where(file => comparedColumns.Overlaps(file.Header))
+            .SelectMany(file => file.MissingMarks()).Distinct()
+            .Where(one => comparedColumns.Contains(one.Column))
+            .Where(one => !source.Query.Contains(Sql.Text(one.Cell), StringComparison.Ordinal))
+            .GroupBy(one => one.Column, one => Sql.Text(one.Cell));
+        foreach (var markers in markersByColumn)
+            notes.Add(
+                $"The query compares '{markers.Key}' with a word. {markers.First()} in this column then counts as "
                 + "another word. If it means a missing value, write: "
-                + $"read_csv('FILE', nullstr = ['', {string.Join(", ", marks)}]).");
+                + $"read_csv('FILE', nullstr = ['', {string.Join(", ", markers)}]).");
     }
 
-    // Such a line would count as a patient, make words of numbers, or hide all other lines.
+    // For the column status, the pattern matches: status = 'dead', "status"::text <> 'x', status NOT IN ('a').
+    private bool IsComparedWithString(string column) => Regex.IsMatch(source.Query,
+        $@"(?i)(?<!\w){Regex.Escape(column)}""?(::\w+)?[\s)]*" + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'");
+
+    // Rejects totals and remarks at the end of a file. Such a line would count as a patient, turn numeric columns into
+    // text, or hide all other lines.
     private void CheckLastLines(ImmutableArray<CsvFile> files)
     {
         foreach (var file in files)
@@ -143,33 +152,34 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
             var filter = first.Length > 0 ? Sql.Text(first) : "IS NOT NULL";
             if (line.Subtotal.Length > 0)
                 filter = $"'{line.Subtotal}";
-            if (isShort ? Gives("ignore_errors", "null_padding", "comment")
-                : source.Query.Contains(filter, StringComparison.OrdinalIgnoreCase))
+            var isHandledByQuery = isShort
+                ? Gives("ignore_errors", "null_padding", "comment")
+                : source.Query.Contains(filter, StringComparison.OrdinalIgnoreCase);
+            if (isHandledByQuery)
                 continue;
             // Without a header, the first line is a patient.
             var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
             if (isShort)
-                throw Refuse($"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
+                throw CreateFault($"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
                         + "so it is not a whole patient.",
                     "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: "
                         + "read_csv('FILE', delim = ',', header = true, ignore_errors = true).");
             if (line.Subtotal.Length > 0)
-                throw Refuse($"{name} has lines with subtotals among the patients.",
+                throw CreateFault($"{name} has lines with subtotals among the patients.",
                     "Delete all such lines, or leave them out in the query: "
                         + $"WHERE ({column} ILIKE '{line.Subtotal}%') IS NOT TRUE.");
-            var word = source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'";
-            var condition = first.Length == 0 ? "IS NOT NULL" : $"IS DISTINCT FROM {word}";
-            throw Refuse($"The last line of {name} looks like a total or a remark, not like a patient.",
+            var firstCellLiteral = source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'";
+            var condition = first.Length == 0 ? "IS NOT NULL" : $"IS DISTINCT FROM {firstCellLiteral}";
+            throw CreateFault($"The last line of {name} looks like a total or a remark, not like a patient.",
                 $"Delete this line, or leave it out in the query: WHERE {column} {condition}.");
 
-            FaultException Refuse(string what, string fix) =>
+            FaultException CreateFault(string what, string fix) =>
                 new(new Fault(DataFaults.QueryFailed, what, source.Where, fix));
         }
     }
 
-    // Whether the files have the first one's columns in other orders or spellings, with other marks between them, or
-    // more columns. Without the option for such files, the database would take the types of the columns by their
-    // places, and drop further columns.
+    // Whether all files have the first file's columns, but differ in order, case or delimiter, or have extra columns.
+    // Without union_by_name, DuckDB would match column types by position and drop the extra columns.
     private bool HaveOtherOrder(ImmutableArray<CsvFile> files)
     {
         if (files.Length < 2 || Gives("union_by_name"))

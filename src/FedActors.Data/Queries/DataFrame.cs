@@ -37,8 +37,8 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
             throw Refuse(
                 AnalysisFaults.EmptyHospital, "The data frame has no patient.", "Check how you selected them.");
         if (Columns.CountBy(column => column.Name, StringComparer.OrdinalIgnoreCase).Where(name => name.Value > 1)
-            .ToList() is [var twin, ..])
-            throw Refuse(InputFaults.DuplicateName, $"Two columns are named '{twin.Key}'.",
+            .ToList() is [var duplicate, ..])
+            throw Refuse(InputFaults.DuplicateName, $"Two columns are named '{duplicate.Key}'.",
                 "Rename one of them. Upper and lower case do not matter.");
         if (Columns.Any(column => column.Cells.Length != first.Cells.Length))
             throw Refuse(InputFaults.WrongType, "The columns differ in their length.", "Give one cell for each row.");
@@ -53,18 +53,20 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         return new DataDictionary(draft.Entries.Select(entry => Complete(entry, columns[entry.Name])));
     }
 
-    /// <summary>What has become of the labels of a column's codes; null if there is nothing to say.</summary>
+    /// <summary>Explains how a column with value labels was typed, or returns null if it has no such labels.</summary>
     /// <param name="entry">As <see cref="Complete(DataDictionary)"/> has drafted it.</param>
     public string? ExplainLabels(DeclaredColumn entry)
     {
         if (Columns.FirstOrDefault(one => one.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
             return null;
-        var some = TruncatedList.Of([.. labels.Select(one => $"{Column.NumberOf(one.Value)} = {one.Label}")]);
+        var examples = TruncatedList.Of([.. labels.Select(one => $"{Column.NumberOf(one.Value)} = {one.Label}")]);
         return entry.Type switch
         {
-            ColumnType.Category => $"'{entry.Name}' is a category, because each code has a label: {some}. To compute "
+            ColumnType.Category =>
+                $"'{entry.Name}' is a category, because each code has a label: {examples}. To compute "
                 + "with the codes, declare it with type = number.",
-            ColumnType.Number => $"'{entry.Name}' is a number, because only some values have a label: {some}. If one "
+            ColumnType.Number =>
+                $"'{entry.Name}' is a number, because only some values have a label: {examples}. If one "
                 + "means unknown, declare it: missing = [CODE].",
             _ => null,
         };
@@ -95,8 +97,8 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
 
     private static DeclaredColumn Complete(DeclaredColumn entry, FrameColumn column)
     {
-        if (column.ListWords() is [_, ..] words && entry.Type != ColumnType.File)
-            entry = DeclareCategory(column, words) with { IsOrderGuessed = column.IsSorted };
+        if (column.ListWords() is [_, ..] levels && entry.Type != ColumnType.File)
+            entry = DeclareCategory(column, levels) with { IsOrderGuessed = column.IsSorted };
         else if (column.ListLabelledCodes() is [_, _, ..] codes && !column.MeansNoAndYes)
             entry = DeclareCategory(column, codes) with { IsOrderGuessed = true };
         return entry with { Label = column.Label, Unit = entry.Type == ColumnType.Number ? column.Unit : "" };
@@ -120,26 +122,26 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         if (PatientRoles.IsRole(column.Name) && Array.Exists(cells, double.IsInfinity))
             throw new FaultException(ReportInfinite(column.Name));
         if (column.Values is { } values)
-            return ListWords(column.Name, cells.Select(place => double.IsNaN(place) ? null : values[(int)place]));
-        var numbers = new Column(column.Name, cells);
+            return ListWords(column.Name, cells.Select(index => double.IsNaN(index) ? null : values[(int)index]));
+        var numberColumn = new Column(column.Name, cells);
         return PatientRoles.IsName(column.Name)
-            ? ListWords(column.Name, Enumerable.Range(0, cells.Length).Select(numbers.Text))
-            : numbers;
+            ? ListWords(column.Name, Enumerable.Range(0, cells.Length).Select(numberColumn.Text))
+            : numberColumn;
     }
 
     // As in a file, an empty text is a missing value.
     private static Column ListWords(string name, IEnumerable<string?> texts)
     {
-        var words = new OrderedDictionary<string, int>();
+        var levels = new OrderedDictionary<string, int>();
         int[] codes = [.. texts.Select(Encode)];
-        return new Column(name, codes, [.. words.Keys]);
+        return new Column(name, codes, [.. levels.Keys]);
 
         int Encode(string? text)
         {
             if (string.IsNullOrEmpty(text))
-                return -1;
-            words.TryAdd(text, words.Count);
-            return words[text];
+                return -1; // the code of a missing value
+            levels.TryAdd(text, levels.Count);
+            return levels[text];
         }
     }
 
@@ -148,8 +150,8 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
 }
 
 /// <summary>One column of a <see cref="DataFrame"/>.</summary>
-/// <param name="Cells">One little-endian double for each row. NaN is a missing value. With <paramref name="Values"/>,
-/// a cell is the place of its value, from 0.</param>
+/// <param name="Cells">One little-endian double for each row. NaN is a missing value. With <paramref name="Values"/>, a
+/// cell is the zero-based index of its level.</param>
 /// <param name="Values">The values of a category, in their order; null for numbers. True and false are 1 and 0.</param>
 public sealed record FrameColumn(
     string Name, byte[] Cells, ImmutableArray<string>? Values = null, string Label = "", string Unit = "")
@@ -158,7 +160,7 @@ public sealed record FrameColumn(
     /// </summary>
     public bool IsSorted { get; init; }
 
-    /// <summary>What some values or codes mean, as SPSS and Stata say it; null if nothing says it.</summary>
+    /// <summary>The value labels, as in SPSS and Stata; null if there are none.</summary>
     public ImmutableArray<ValueLabel>? ValueLabels { get; init; }
 
     /// <summary>Whether the only labels say that 0 is no and 1 is yes.</summary>

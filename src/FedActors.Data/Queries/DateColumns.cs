@@ -18,13 +18,13 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
 {
     /// <param name="reader">read_csv or read_json.</param>
     /// <param name="arguments">The files and all options of the call.</param>
-    /// <param name="given">The names of the options that the query gives.</param>
+    /// <param name="givenOptions">The names of the options that the query gives.</param>
     /// <param name="files">The names of the files, for faults.</param>
     /// <exception cref="FaultException">FA-2050: the query uses a date that is neither ISO nor declared.</exception>
-    public void Check(string reader, string arguments, IReadOnlySet<string> given, string files)
+    public void Check(string reader, string arguments, IReadOnlySet<string> givenOptions, string files)
     {
         // With declared columns, read_json guesses nothing.
-        if (!uses.UsesAnyColumn || reader == "read_json" && given.Contains("columns"))
+        if (!uses.UsesAnyColumn || reader == "read_json" && givenOptions.Contains("columns"))
             return;
         foreach (var (name, type) in SqlStatements.TryTypesOf(connection, $"FROM {reader}({arguments})"))
         {
@@ -34,57 +34,59 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
             {
                 var field = date.Groups["name"].Value.Replace("\"\"", "\"", StringComparison.Ordinal);
                 var kind = date.Groups["kind"].Value == "DATE" ? "date" : "timestamp";
-                if (given.Overlaps([$"{kind}format", $"{kind}_format"]) || !uses.IsUsed(field))
+                if (givenOptions.Overlaps([$"{kind}format", $"{kind}_format"]) || !uses.IsUsed(field))
                     continue;
-                var spellings = reader == "read_csv"
-                    ? SpellCsv(name, arguments, given)
+                var rawTextQuery = reader == "read_csv"
+                    ? SpellCsv(name, arguments, givenOptions)
                     : SpellJson(name, field, arguments);
-                if (FindOtherThanIso(spellings) is { } value)
+                if (FindOtherThanIso(rawTextQuery) is { } value)
                     throw new FaultException(Refuse(field, files, $"{reader}('FILE', {kind}format =", value));
             }
         }
     }
 
-    /// <summary>The formats that a date or timestamp may have. They hold none of its digits.</summary>
+    /// <summary>Returns the strptime formats that could fit a date or timestamp. They contain none of the value's
+    /// digits, so a message may show them.</summary>
     internal static IReadOnlyList<string> ListFormats(string value)
     {
         var date = Date().Match(value);
         if (!date.Success)
             return ["FORMAT"];
-        var mark = date.Groups["mark"].Value;
+        var separator = date.Groups["mark"].Value;
         var time = SpellTime(value[date.Length..]);
         string[] orders = ["%d %m %y", "%m %d %y", "%y %m %d"];
         if (date.Groups["first"].Length == 4)
             orders = ["%Y %m %d"];
         else if (date.Groups["last"].Length == 4)
             orders = ["%d %m %Y", "%m %d %Y"];
-        return [.. orders.Select(order => order.Replace(" ", mark, StringComparison.Ordinal) + time)];
+        return [.. orders.Select(order => order.Replace(" ", separator, StringComparison.Ordinal) + time)];
     }
 
     // A cast reads 31-12-24 as a day of the year 31.
-    private void CheckCast(string column, string spellings, string files)
+    private void CheckCast(string column, string rawTextQuery, string files)
     {
-        var dates = $@"FROM ({spellings}) WHERE regexp_matches(spelling, '\d[-/. ]\d+[-/. ]\d')";
+        var dates = $@"FROM ({rawTextQuery}) WHERE regexp_matches(spelling, '\d[-/. ]\d+[-/. ]\d')";
         if (FindOtherThanIso(dates) is { } value)
             throw new FaultException(Refuse(column, files, $"try_strptime({Sql.Name(column)},", value));
     }
 
     private static string SpellTime(string time)
     {
-        var hasHalves = HalfOfDay().IsMatch(time);
-        var parts = new Queue<string>([hasHalves ? "%I" : "%H", "%M", "%S", "%f"]);
-        return Digits().Replace(HalfOfDay().Replace(time, "%p"), _ => parts.TryDequeue(out var part) ? part : "");
+        var hasAmPm = HalfOfDay().IsMatch(time);
+        var specifiers = new Queue<string>([hasAmPm ? "%I" : "%H", "%M", "%S", "%f"]);
+        return Digits().Replace(HalfOfDay().Replace(time, "%p"), _ => specifiers.TryDequeue(out var part) ? part : "");
     }
 
-    // A declared type would win over all_varchar, and its format would still be a guess.
-    private static string SpellCsv(string column, string arguments, IReadOnlySet<string> given)
+    // Builds a query for the column's raw text. Declared date types are replaced by VARCHAR, because they would
+    // override all_varchar, and their format would still be guessed.
+    private static string SpellCsv(string column, string arguments, IReadOnlySet<string> givenOptions)
     {
         var asText = DeclaredTypes().Replace(arguments, types => DateType().Replace(types.Value, "'VARCHAR'"));
-        var option = given.Overlaps(["all_varchar", "columns"]) ? "" : ", all_varchar = true";
+        var option = givenOptions.Overlaps(["all_varchar", "columns"]) ? "" : ", all_varchar = true";
         return $"SELECT {Sql.Name(column)}::VARCHAR AS spelling FROM read_csv({asText}{option})";
     }
 
-    // The field can lie at any depth, and can hold a list.
+    // Builds a query for the field's raw text. The field can be nested at any depth, and can hold a list.
     private static string SpellJson(string column, string field, string arguments)
     {
         var pattern = Sql.Text($"\"{Regex.Escape(field)}\":\\[?\"([^\"]*)\"");
@@ -92,8 +94,8 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
             + $"{pattern}, 1)) AS spelling FROM read_json({arguments}, columns = {{{Sql.Text(column)}: 'JSON'}})";
     }
 
-    private string? FindOtherThanIso(string spellings) => SqlStatements.Run(connection, $$"""
-        SELECT trim(spelling) FROM ({{spellings}})
+    private string? FindOtherThanIso(string rawTextQuery) => SqlStatements.Run(connection, $$"""
+        SELECT trim(spelling) FROM ({{rawTextQuery}})
         WHERE regexp_matches(spelling, '^\s*\d') AND NOT regexp_matches(spelling, '^\s*\d{4}-\d\d?-\d') LIMIT 1
         """) as string;
 
@@ -106,10 +108,11 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
             where, $"Declare the format, where %d is the day and %m the month: {string.Join(", or ", calls)}.");
     }
 
-    // In the description of a column's type, also inside a structure.
+    // A date field in a column's type description, also inside a struct: "born on" DATE, or seen TIMESTAMP.
     [GeneratedRegex("""("(?<name>([^"]|"")+)"|(?<name>\w+)) (?<kind>DATE|TIMESTAMP)""")]
     private static partial Regex DateField();
 
+    // The three numbers at the start of a date: 31/12/2024, 2024.12.31.
     [GeneratedRegex(@"^(?<first>\d+)(?<mark>[-/. ])\d+[-/. ](?<last>\d+)")]
     private static partial Regex Date();
 
@@ -119,9 +122,11 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
     [GeneratedRegex(@"\d+")]
     private static partial Regex Digits();
 
+    // An option that declares column types: types = {'born': 'DATE'}, or dtypes = ['DATE'].
     [GeneratedRegex(@"(?i)\b(d?types|column_types|columns)""?\s*:?=>?\s*(\{[^}]*\}|\[[^\]]*\])")]
     private static partial Regex DeclaredTypes();
 
+    // A date type within such an option: the 'DATE' of {'born': 'DATE'}.
     [GeneratedRegex(@"(?i)(?<=[:\[,]\s*)'?\b(DATE|DATETIME|TIMESTAMP[\w ]*)'?(?=\s*[,}\]])")]
     private static partial Regex DateType();
 }

@@ -45,10 +45,10 @@ internal sealed partial class FileQuery
         var names = token.Groups["file"].Captures;
         if (names.Count == 0)
             return null;
-        var before = _sql[..token.Index];
-        var call = FunctionBefore().Match(before);
+        var precedingSql = _sql[..token.Index];
+        var call = FunctionBefore().Match(precedingSql);
         var isBareName = !call.Success;
-        if (isBareName && !TableBefore().IsMatch(before))
+        if (isBareName && !TableBefore().IsMatch(precedingSql))
             return null;
 
         var unescaped = names.Select(name => name.Value.Replace("''", "'", StringComparison.Ordinal));
@@ -87,9 +87,10 @@ internal sealed partial class FileQuery
         if (name.Length == 0)
             return file;
         var code = SqlLiterals.Token().Replace(_sql, token => token.Value.StartsWith('"') ? token.Value : " ");
-        var word = $@"(?i)(?<!\w){Regex.Escape(name)}";
-        var isMentioned = Regex.IsMatch(code, word + @"(?!\w)");
-        var isUsedAsTable = Regex.IsMatch(code, word + @"""?\s*[.\[)]");
+        var namePattern = $@"(?i)(?<!\w){Regex.Escape(name)}";
+        var isMentioned = Regex.IsMatch(code, namePattern + @"(?!\w)");
+        // Matches labs.crp, labs['crp'] or to_json(labs).
+        var isUsedAsTable = Regex.IsMatch(code, namePattern + @"""?\s*[.\[)]");
         var allFiles = SqlLiterals.Token().Matches(_sql).SelectMany(token => token.Groups["file"].Captures);
         var isUnique = allFiles.Count(other => SqlSyntaxTree.Same(GetShortName(other.Value), name)) == 1;
         var isFree = isUnique && !isMentioned;

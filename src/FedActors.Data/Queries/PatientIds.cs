@@ -26,23 +26,22 @@ internal sealed class PatientIds
 
     /// <param name="select">A SELECT, or a PIVOT.</param>
     /// <param name="ids">The expressions over its result that identify the patient.</param>
-    /// <param name="outputsOf">The columns of a subquery. Empty for a table or a file.</param>
-    public PatientIds(JsonNode select, IReadOnlyList<QueryTerm> ids, Func<JsonNode, List<string>> outputsOf)
+    /// <param name="getOutputs">The columns of a subquery. Empty for a table or a file.</param>
+    public PatientIds(JsonNode select, IReadOnlyList<QueryTerm> ids, Func<JsonNode, List<string>> getOutputs)
     {
         var from = select["from_table"] ?? select["source"]!;
         (_select, _tables, _joins) = (select, [.. TablesIn(from)], [.. JoinsIn(from)]);
         var paths = select.OwnParts().Select(part => part.Names("column_names")).Where(path => path.Count > 1).ToList();
-        _columns = _tables.ConvertAll(table => outputsOf(table) is [_, ..] outputs ? outputs
-            : [Star, .. paths.Where(path => IsCalled(table, path[0])).Select(path => path[1])]);
-        var own = ids.Select(id => id.With(SourceOf)).OfType<QueryTerm>().ToList();
+        _columns = _tables.ConvertAll(table => ListKnownColumns(table, getOutputs(table), paths));
+        var sourceIds = ids.Select(id => id.With(SourceOf)).OfType<QueryTerm>().ToList();
         // If the result has no ids, assume that the first file has a column patient.
-        if (own is [] && ids is [{ Column: PatientRoles.Patient }] && outputsOf(_tables[0]) is [])
-            own.Add(QueryTerm.Of($"0.{PatientRoles.Patient}"));
+        if (sourceIds is [] && ids is [{ Column: PatientRoles.Patient }] && getOutputs(_tables[0]) is [])
+            sourceIds.Add(QueryTerm.Of($"0.{PatientRoles.Patient}"));
         var equalities = _joins.Select(join => join["condition"]).Append(select["where_clause"])
-            .SelectMany(EqualitiesIn).Concat(_joins.SelectMany(join => EqualitiesOfUsing(join, own))).ToList();
+            .SelectMany(EqualitiesIn).Concat(_joins.SelectMany(join => EqualitiesOfUsing(join, sourceIds))).ToList();
         foreach (var (one, other) in equalities)
             SetEqual(one.Column, other.Column);
-        foreach (var id in own)
+        foreach (var id in sourceIds)
             Add(id, equalities);
     }
 
@@ -56,10 +55,12 @@ internal sealed class PatientIds
     public List<QueryTerm> In(JsonNode table)
     {
         var prefix = $"{_tables.IndexOf(table)}.";
-        return [.. _ids.Where(id => id.Columns.All(column => Own(column).Any())).SelectMany(id =>
-            id.Column is { } only ? Own(only) : [id.With(column => Own(column).First())!])];
+        return [.. _ids.Where(id => id.Columns.All(column => EquivalentsInTable(column).Any())).SelectMany(id =>
+            id.Column is { } singleColumn
+                ? EquivalentsInTable(singleColumn)
+                : [id.With(column => EquivalentsInTable(column).First())!])];
 
-        IEnumerable<QueryTerm> Own(string column) => EqualTo(column)
+        IEnumerable<QueryTerm> EquivalentsInTable(string column) => EqualTo(column)
             .Where(other => other.StartsWith(prefix, StringComparison.Ordinal))
             .Select(other => QueryTerm.Of(other[prefix.Length..]));
     }
@@ -67,8 +68,9 @@ internal sealed class PatientIds
     /// <summary>Whether rows that agree in these expressions belong to one patient.</summary>
     public bool FollowFrom(IEnumerable<JsonNode> expressions)
     {
-        var known = expressions.Select(TermOf).Select(Standard).ToHashSet();
-        return _ids.Any(id => known.Contains(id) || id.Columns.All(column => known.Contains(QueryTerm.Of(column))));
+        var canonicalTerms = expressions.Select(TermOf).Select(Standard).ToHashSet();
+        return _ids.Any(id =>
+            canonicalTerms.Contains(id) || id.Columns.All(column => canonicalTerms.Contains(QueryTerm.Of(column))));
     }
 
     private void Add(QueryTerm id, List<(QueryTerm One, QueryTerm Other)> equalities)
@@ -82,7 +84,11 @@ internal sealed class PatientIds
         }
     }
 
-    // Equal columns all get the name of the first one.
+    // A subquery lists its columns. Of a table or a file, only the columns named as table.column are known.
+    private static List<string> ListKnownColumns(JsonNode table, List<string> outputs, List<List<string>> paths) =>
+        outputs.Count > 0 ? outputs : [Star, .. paths.Where(path => IsCalled(table, path[0])).Select(path => path[1])];
+
+    // Replaces each column by the first name of its equivalence class.
     private QueryTerm Standard(QueryTerm term) => term.With(column => QueryTerm.Of(EqualTo(column).Min!))!;
 
     private SortedSet<string> EqualTo(string column) =>
@@ -92,28 +98,33 @@ internal sealed class PatientIds
     {
         if (one is null || other is null)
             return;
-        var all = new SortedSet<string>([.. EqualTo(one), .. EqualTo(other)], StringComparer.OrdinalIgnoreCase);
-        foreach (var column in all)
-            _equal[column] = all;
+        var merged = new SortedSet<string>([.. EqualTo(one), .. EqualTo(other)], StringComparer.OrdinalIgnoreCase);
+        foreach (var column in merged)
+            _equal[column] = merged;
     }
 
     // The expression behind a column of the result; null if the result has no such column.
     private QueryTerm? SourceOf(string column)
     {
         var outputs = _select.Outputs();
-        var whole = column.Split('.')[0];
-        var index = outputs.FindIndex(output => Same(output, column) || Same(output, whole));
+        var rootName = column.Split('.')[0];
+        var index = outputs.FindIndex(output => Same(output, column) || Same(output, rootName));
         if (index < 0)
-            // A PIVOT has no list. It passes its columns on, as a star does.
-            return (_select["select_list"] is null ? [new JsonObject()]
-                    : _select.Selected().Where(item => item.Text("type") == "STAR"))
-                .Select(star => SourceIn(star!, column)).FirstOrDefault(term => term is not null);
+        {
+            // A PIVOT has no select list. It passes its columns through, as a star does.
+            var stars = _select["select_list"] is null
+                ? [new JsonObject()]
+                : _select.Selected().Where(item => item.Text("type") == "STAR");
+            return stars.Select(star => SourceIn(star!, column)).FirstOrDefault(term => term is not null);
+        }
         AreListed = true;
         var item = _select.Selected()[index]!;
         var field = column[outputs[index].Length..];
         // After a full join, coalesce takes the id from the side that has a row.
         var term = TermOf(item.Text("type") == "OPERATOR_COALESCE" ? item["children"]![0]! : item);
-        return term.Column is { } only ? QueryTerm.Of(only + field) : term with { Shape = term.Shape + field };
+        return term.Column is { } singleColumn
+            ? QueryTerm.Of(singleColumn + field)
+            : term with { Shape = term.Shape + field };
     }
 
     private QueryTerm? SourceIn(JsonNode star, string column)
@@ -124,13 +135,13 @@ internal sealed class PatientIds
         var renamed = renames.FirstOrDefault(one => Same(one.Text("value"), column))?["key"];
         var name = renamed?.Text("column") ?? column;
         // The tables that lose this column. An empty name stands for all.
-        var without = star.Items("qualified_exclude_list").Concat(renames.Select(one => one!["key"]))
+        var excludedTables = star.Items("qualified_exclude_list").Concat(renames.Select(one => one!["key"]))
             .Where(one => one != renamed && Same(one.Text("column"), name)).Select(one => one.Text("table"))
             .Concat(star.Names("exclude_list").Where(one => Same(one, name)).Select(_ => "")).ToList();
         // If several tables have the column, the first one keeps its name.
         var first = _tables.Find(table => (Lists(table, name) || Lists(table, Star))
             && IsCalled(table, star.Text("relation_name")) && IsCalled(table, renamed.Text("table"))
-            && !without.Exists(one => IsCalled(table, one)));
+            && !excludedTables.Exists(one => IsCalled(table, one)));
         return first is null ? null : QueryTerm.Of($"{_tables.IndexOf(first)}.{name}");
     }
 

@@ -13,34 +13,36 @@ public static partial class PatientSqlQuery
 {
     [GeneratedRegex(@"(?i)\b(text|(var|bp)?char|string|concat|format|printf|[lr]pad|substr|substring|left|right"
         + @"|split_part|regexp_\w+)\b|\|\||->>|\bTHEN\s*'")]
+    // SQL that can produce text: x::varchar, concat(a, b), a || b, j ->> 'k', THEN 'yes'.
     private static partial Regex MakesText();
 
+    // SQL that can turn columns into text without naming them: all_varchar, COLUMNS(*), types = ['VARCHAR'].
     [GeneratedRegex(@"(?i)\ball_varchar\b|\bCOLUMNS\s*\(|\b(d?types|column_types)\s*:?=\s*\[")]
     private static partial Regex MakesManyTexts();
 
-    /// <param name="isName">Whether a column holds names or numbers of persons or places.</param>
+    /// <param name="isIdentifier">Whether a column holds identifiers of patients or sites.</param>
     /// <exception cref="FaultException">FA-20nn: the query or one of its files cannot be used.</exception>
     public static Table Read(
-        PatientSource source, Func<string, bool> isName, CancellationToken cancellationToken = default) =>
-        Read(source, isName, isCopied: null, (_, query) => query, cancellationToken);
+        PatientSource source, Func<string, bool> isIdentifier, CancellationToken cancellationToken = default) =>
+        Read(source, isIdentifier, isCopied: null, (_, query) => query, cancellationToken);
 
     private static Table Read(
-        PatientSource source, Func<string, bool> isName, Func<string, bool>? isCopied,
-        Func<DbConnection, string, string> wrap, CancellationToken cancellationToken)
+        PatientSource source, Func<string, bool> isIdentifier, Func<string, bool>? isCopied,
+        Func<DbConnection, string, string> rewriteQuery, CancellationToken cancellationToken)
     {
         if (source.Frame is { } frame)
             return frame.ToTable();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(source.TimeLimit);
-        var end = limit.Token;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(source.TimeLimit);
+        var timeoutToken = timeout.Token;
         try
         {
             // Some drivers cannot cancel a query. Their query runs on until the program ends.
             return QueryServer.HasOtherDriver(source)
-                ? Task.Run(Run, end).WaitAsync(end).GetAwaiter().GetResult()
+                ? Task.Run(Run, timeoutToken).WaitAsync(timeoutToken).GetAwaiter().GetResult()
                 : Run();
         }
-        catch (Exception e) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested
+        catch (Exception e) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested
             && e is DbException or OperationCanceledException)
         {
             throw new FaultException(new Fault(DataFaults.QueryFailed,
@@ -64,9 +66,10 @@ public static partial class PatientSqlQuery
                 files.UseStreamingMode = true;
             // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
             command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
-            using var interrupter = new QueryInterrupter(command, end);
-            command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
-            var table = QueryReader.Read(command, isName, source, end);
+            using var interrupter = new QueryInterrupter(command, timeoutToken);
+            command.CommandText =
+                rewriteQuery(connection, QueryServer.Checked(command, query.Text, source, isIdentifier));
+            var table = QueryReader.Read(command, isIdentifier, source, timeoutToken);
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
             else if (query.GuessesTypes)
@@ -78,14 +81,13 @@ public static partial class PatientSqlQuery
         }
     }
 
-    // Whether the query names the column, and makes text of anything. Or whether it makes text of many columns.
+    // A conservative test of whether the query itself, rather than type inference, may have made this column text.
     private static bool MayMakeText(string query, string column) =>
         query.Contains(column, StringComparison.OrdinalIgnoreCase) && MakesText().IsMatch(query)
         || MakesManyTexts().IsMatch(query);
 
-    /// <summary>
-    /// Reads any table on files. Columns that are neither numbers nor words, such as dates, come as text.
-    /// </summary>
+    /// <summary>Reads an arbitrary table from files. Columns that are neither numbers nor strings, such as dates, are
+    /// converted to text.</summary>
     /// <param name="isCopied">Whether the caller only copies a column to its output. Such a column is read as text, so
     /// that no number is rounded. Null if the caller copies no column.</param>
     /// <returns>The table, and the type of each column that became text.</returns>
@@ -93,18 +95,19 @@ public static partial class PatientSqlQuery
     public static (Table Table, IReadOnlyDictionary<string, string> Others) ReadAny(
         PatientSource source, Func<string, bool>? isCopied = null, CancellationToken cancellationToken = default)
     {
-        var others = new Dictionary<string, string>();
-        return (Read(source, _ => false, isCopied, WithCasts, cancellationToken), others);
+        var convertedTypes = new Dictionary<string, string>();
+        return (Read(source, _ => false, isCopied, WithCasts, cancellationToken), convertedTypes);
 
         string WithCasts(DbConnection connection, string query)
         {
             foreach (var (name, type) in SqlStatements.TypesOf(connection, query))
             {
                 if (!IsPlain(type) || isCopied is not null && isCopied(name))
-                    others[name] = type;
+                    convertedTypes[name] = type;
             }
-            var casts = string.Join(", ", others.Keys.Select(Sql.Name).Select(name => $"{name}::VARCHAR AS {name}"));
-            return others.Count == 0 ? query : $"SELECT * REPLACE ({casts}) FROM query({Sql.Text(query)})";
+            var casts =
+                string.Join(", ", convertedTypes.Keys.Select(Sql.Name).Select(name => $"{name}::VARCHAR AS {name}"));
+            return convertedTypes.Count == 0 ? query : $"SELECT * REPLACE ({casts}) FROM query({Sql.Text(query)})";
         }
     }
 

@@ -16,21 +16,25 @@ namespace FedActors.Data.Queries;
 /// <summary>Checks a query at a hospital that has a privacy ledger.</summary>
 internal static partial class QueryRules
 {
-    // Without ids, up to this many rows can belong to one patient.
+    // A group of at most this many patients counts as "a few". Without a patient id column, this many rows may all
+    // belong to one patient.
     private const int Few = 10;
 
     // Aggregates of standard SQL that DuckDB does not have. Those with agg in their names need no list.
     private static readonly string[] ServerAggregates = ["every", "percentile_cont", "percentile_disc"];
 
-    // DuckDB takes these words for numbers. It takes 007 and +1 for text.
+    // Strings that DuckDB's type inference reads as numbers: 12, -0.5, 1e-3, nan, inf. It reads 007 and +1 as text.
     [GeneratedRegex(@"(?i)^(?!0\d)-?((\d+\.?\d*|\.\d+)(e[+-]?\d+)?|nan|inf|infinity)$")]
     private static partial Regex Number();
 
+    // Strings that DuckDB's type inference reads as booleans, in any case: T, false, Yes.
     [GeneratedRegex("(?i)^(t|f|true|false|yes|no)$")]
     private static partial Regex Truth();
 
-    /// <param name="source">Has the query as the database will get it.</param>
-    /// <param name="aggregates">Further names of aggregates. A server can have its own.</param>
+    /// <summary>Rejects a query in which one patient's data can affect the row of another patient.</summary>
+    /// <param name="source">Contains the query exactly as it will be sent to the database.</param>
+    /// <param name="aggregates">Names of additional aggregate functions, such as those that a database server
+    /// defines.</param>
     /// <exception cref="FaultException">FA-2040: one patient can change another patient's row.</exception>
     public static void Check(PatientSource source, IEnumerable<string>? aggregates = null)
     {
@@ -47,10 +51,10 @@ internal static partial class QueryRules
                 source.Where,
                 "Write one SELECT in standard SQL. Write AS before each new name, put unusual names in double quotes, "
                     + "and use functions instead of special operators."));
-        if (CrossRowDependencySearch.Find(tree, AggregatesOf(connection, aggregates ?? [])) is { } found)
+        if (CrossRowDependencySearch.Find(tree, AggregatesOf(connection, aggregates ?? [])) is { } dependency)
             throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
-                $"The query has {found}. With it, one patient can change the row of another, and the privacy ledger "
-                    + "charges too little.", source.Where,
+                $"The query has {dependency}. With it, one patient can change the row of another, and the "
+                    + "privacy ledger charges too little.", source.Where,
                 "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. Join their "
                 + "results by the returned id: SELECT p.id AS patient ... ON labs.id = p.id. "
                 + "If jobs with noise have run before, read 'fedactors privacy reconcile --help'."));
@@ -58,73 +62,96 @@ internal static partial class QueryRules
 
     /// <summary>Checks the result of the query. This happens when the node starts, so no job's refusal depends on a
     /// patient's value.</summary>
-    /// <param name="guessesTypes">Whether the database took the types of columns from their values.</param>
+    /// <param name="guessesTypes">Whether the database inferred the column types from the values.</param>
     /// <exception cref="FaultException">FA-2005: a column holds dates. FA-2040: a few values decide how all other
     /// values of a column are read.</exception>
     public static void Check(Table table, PatientSource source, bool guessesTypes)
     {
-        if (ColumnChecks.DateFault(table.Columns, source.Where) is { } dates)
-            throw new FaultException(dates);
+        if (ColumnChecks.DateFault(table.Columns, source.Where) is { } dateFault)
+            throw new FaultException(dateFault);
         foreach (var column in table.Columns.Where(column => !PatientRoles.IsRole(column.Name)))
         {
-            var (what, fix) = !column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
-                ? ("commas that can mean decimals or thousands",
-                    "Give read_csv the option decimal_separator = ',' or thousands = ','.")
-                : guessesTypes && !GivesType(source.Query, column) ? WhatFewDecide(column, table)
-                : default;
-            if (what is not null)
+            var risk = FindAmbiguousCommas(column);
+            if (risk is null && guessesTypes && !GivesType(source.Query, column))
+                risk = FindTypeInferenceRisk(column, table);
+            if (risk is not null)
                 throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
-                    $"'{column.Name}' has {what}. So one patient can change how the other rows are read, and the "
-                        + "privacy ledger charges too little.", source.Where, fix));
+                    $"'{column.Name}' has {risk.Cause}. So one patient can change how the other rows are read, and the "
+                        + "privacy ledger charges too little.", source.Where, risk.Fix));
         }
     }
 
-    // The query can rename the column. The option types then has the name in the file.
-    private static bool GivesType(string query, Column column) =>
-        Regex.Matches(query, $"(?i)(\\w+)\"?\\s+AS\\s+\"?{Regex.Escape(column.Name)}\\b")
-            .Select(renamed => renamed.Groups[1].Value).Append(column.Name)
-            .Select(name => Regex.Escape(name.Replace("'", "''", StringComparison.Ordinal)))
-            .Any(name => Regex.IsMatch(query, $"(?i)[{{,]\\s*['\"]?{name}['\"]?\\s*:\\s*'\\w"));
-
-    // Describes how a few patients decide the column's type for all others. Returns default if they do not.
-    private static (string What, string Fix) WhatFewDecide(Column column, Table table)
+    // Whether the query declares the column's type in read_csv's option "types". That option uses the column's name
+    // in the file, which differs from the returned name if the query has an alias.
+    private static bool GivesType(string query, Column column)
     {
-        var name = Sql.Name(column.Name);
-        var patients = table.Find(PatientRoles.Patient);
-        string Give(string type) => "Give the type, under the column's name in the file: "
-            + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
-        string GiveOrCast(string type) =>
-            $"{Give("VARCHAR")} If the others are missing values, write try_cast({name} AS {type}) AS {name}.";
-        // Without ids, the hash of a row decides who is held out. Numbers and text have different hashes, and an empty
-        // column is text.
+        // For the column age, this matches: years AS age, or "Years" AS "age". Group 1 is the word before AS.
+        var aliasPattern = $"(?i)(\\w+)\"?\\s+AS\\s+\"?{Regex.Escape(column.Name)}\\b";
+        return Regex.Matches(query, aliasPattern).Select(alias => alias.Groups[1].Value).Append(column.Name)
+            .Select(name => Regex.Escape(name.Replace("'", "''", StringComparison.Ordinal)))
+            .Any(name => Regex.IsMatch(query, TypeEntryPattern(name)));
+
+        // For the name age, this matches the start of the entry in: types = {'age': 'DOUBLE'}.
+        static string TypeEntryPattern(string name) => $"(?i)[{{,]\\s*['\"]?{name}['\"]?\\s*:\\s*'\\w";
+    }
+
+    // The meaning of a comma was inferred from all values if a value parses differently on its own.
+    private static ParsingRisk? FindAmbiguousCommas(Column column) =>
+        column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
+            ? null
+            : new ParsingRisk("commas that can mean decimals or thousands",
+                "Give read_csv the option decimal_separator = ',' or thousands = ','.");
+
+    // Returns null unless the values of a few patients decide the inferred type of the column for all patients.
+    private static ParsingRisk? FindTypeInferenceRisk(Column column, Table table)
+    {
+        var patientIds = table.Find(PatientRoles.Patient);
+        var rowsWithValue = Enumerable.Range(0, table.Rows).Where(row => !column.IsMissing(row));
         if (!column.IsText)
-            return patients is null && table.Rows > 2 * Few && AreFew(Rows())
-                ? ("a value for only a few patients", $"{Give("DOUBLE")} Or return the column patient.")
-                : default;
-        if (HasFewOthers(Truth()))
-            return ("a few other values among words for yes and no, or among T and F", GiveOrCast("BOOLEAN"));
-        // As a number, 1.0 is the category 1. As text, it is another one.
-        return (patients is null || column.Words.Any(word => Number().IsMatch(word) && !Column.IsShortestNumber(word)))
-            && HasFewOthers(Number())
-            ? ("a few other values among numbers", GiveOrCast("DOUBLE"))
-            : default;
+        {
+            // Without patient ids, a row's hash decides whether the row is held out. An empty column is inferred as
+            // text, and text hashes differently from numbers. So a nearly empty column can change the whole split.
+            if (patientIds is null && table.Rows > 2 * Few && AreFewPatients(rowsWithValue))
+                return new ParsingRisk("a value for only a few patients",
+                    $"{SuggestType(column, "DOUBLE")} Or return the column patient.");
+            return null;
+        }
+        if (HasFewExceptions(Truth()))
+            return new ParsingRisk("a few other values among words for yes and no, or among T and F",
+                SuggestCast(column, "BOOLEAN"));
+        // Read as a number, 1.0 is the category 1. Read as text, it is a different category.
+        var typeMatters = patientIds is null
+            || column.Words.Any(value => Number().IsMatch(value) && !Column.IsShortestNumber(value));
+        if (typeMatters && HasFewExceptions(Number()))
+            return new ParsingRisk("a few other values among numbers", SuggestCast(column, "DOUBLE"));
+        return null;
 
-        IEnumerable<int> Rows() => Enumerable.Range(0, table.Rows).Where(row => !column.IsMissing(row));
-
-        bool AreFew(IEnumerable<int> rows) =>
-            rows.DistinctBy(row => patients is { IsText: true } ? patients.Code(row) : row).Take(Few + 1).Count()
+        bool AreFewPatients(IEnumerable<int> rows) =>
+            rows.DistinctBy(row => patientIds is { IsText: true } ? patientIds.Code(row) : row).Take(Few + 1).Count()
                 is > 0 and <= Few;
 
-        bool HasFewOthers(Regex kind)
+        // Whether the column would have the pattern's type, but for the values of a few patients.
+        bool HasFewExceptions(Regex typePattern)
         {
-            bool[] isDefault = [.. column.Words.Select(word => kind.IsMatch(word))];
-            var others = Rows().Where(row => !isDefault[column.Code(row)]);
-            return Rows().Count(row => isDefault[column.Code(row)]) > Few
-                && (AreFew(others) || AreFew(others.Concat(column.PaddedRows)));
+            bool[] matchesType = [.. column.Words.Select(value => typePattern.IsMatch(value))];
+            var exceptionRows = rowsWithValue.Where(row => !matchesType[column.Code(row)]);
+            return rowsWithValue.Count(row => matchesType[column.Code(row)]) > Few
+                && (AreFewPatients(exceptionRows) || AreFewPatients(exceptionRows.Concat(column.PaddedRows)));
         }
     }
 
-    private static HashSet<string> AggregatesOf(DuckDBConnection connection, IEnumerable<string> further)
+    private static string SuggestType(Column column, string type) =>
+        "Give the type, under the column's name in the file: "
+            + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
+
+    private static string SuggestCast(Column column, string type)
+    {
+        var name = Sql.Name(column.Name);
+        return SuggestType(column, "VARCHAR")
+            + $" If the others are missing values, write try_cast({name} AS {type}) AS {name}.";
+    }
+
+    private static HashSet<string> AggregatesOf(DuckDBConnection connection, IEnumerable<string> additionalNames)
     {
         using var command = connection.CreateCommand();
         // Macros, such as geomean, call aggregates. Other macros, such as wavg, call these macros.
@@ -139,9 +166,12 @@ internal static partial class QueryRules
             FROM mixing
             """;
         using var rows = command.ExecuteReader();
-        var names = new HashSet<string>([.. ServerAggregates, .. further], StringComparer.OrdinalIgnoreCase);
+        var names = new HashSet<string>([.. ServerAggregates, .. additionalNames], StringComparer.OrdinalIgnoreCase);
         while (rows.Read())
             names.Add(rows.GetString(0));
         return names;
     }
+
+    /// <summary>A way in which a few values decide how a whole column is parsed, and the advice for the user.</summary>
+    private sealed record ParsingRisk(string Cause, string Fix);
 }

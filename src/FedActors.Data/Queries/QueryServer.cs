@@ -18,16 +18,18 @@ internal static partial class QueryServer
     private const string PostgreSql = "postgresql";
     private const string PostgreSqlDriver = "Npgsql.NpgsqlFactory, Npgsql";
 
-    // The group "end" is a semicolon after the query. Texts and comments can contain other semicolons.
+    // Matches string literals, quoted names and comments, so that their semicolons are skipped. The group "end" matches
+    // a semicolon that only whitespace, semicolons and comments follow, as in "SELECT 1; -- done".
     [GeneratedRegex("""\b[Ee]'(\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|\$(?<tag>\w*)\$[\s\S]*?\$\k<tag>\$"""
         + @"|--.*|/\*[\s\S]*?\*/|(?<end>;)(?=(?>[\s;]|--.*|/\*[\s\S]*?\*/)*\z)")]
     private static partial Regex LastSemicolon();
 
-    // Texts, quoted names and comments.
+    // A string literal, a quoted name or a comment: 'a', "b", `c`, [d], -- e, /* f */.
     [GeneratedRegex("""'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|/\*[\s\S]*?\*/""")]
     private static partial Regex NoCode();
 
-    // SQL Server needs no semicolon before another statement.
+    // Matches a text that does not start with SELECT or WITH, has a second statement, or has a keyword that writes. The
+    // keywords matter because SQL Server needs no semicolon between statements.
     [GeneratedRegex(@"(?i)\A(?![\s(;]*(SELECT|WITH)\b)|\w[^;]*;[\s;]*[^\s;]"
         + @"|\b(INSERT|UPDATE|DELETE|INTO|DROP|ALTER|CREATE|GRANT|EXEC|EXECUTE|TRUNCATE\s+TABLE)\b")]
     private static partial Regex MoreThanSelect();
@@ -42,7 +44,8 @@ internal static partial class QueryServer
         if (HasOtherDriver(source) && MoreThanSelect().IsMatch(NoCode().Replace(source.Query, " ")))
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query could change the database.",
                 source.Where, "Write one SELECT without anything else. Put a name such as update in quotes."));
-        // PostgreSQL reads the query first, because the server names a typing error better. See Checked.
+        // For PostgreSQL, this check runs after the server has parsed the query, because the server reports typos
+        // better.
         if (source.KeepsPatientsApart && source.Database != PostgreSql)
             QueryRules.Check(source);
         var driver = source.Database == PostgreSql ? PostgreSqlDriver : source.Database;
@@ -90,17 +93,17 @@ internal static partial class QueryServer
     /// <summary>Lets PostgreSQL check the query, and returns the text to run. Other databases get the query as it is.
     /// </summary>
     /// <param name="command">Has the time limit. Later runs the returned text.</param>
-    /// <param name="isName">Whether a column holds names or numbers of persons or places.</param>
+    /// <param name="isIdentifier">Whether a column holds identifiers, which must not be rounded.</param>
     /// <exception cref="FaultException">FA-20nn: the query returns no table, or it mixes patients.</exception>
-    public static string Checked(DbCommand command, string query, PatientSource source, Func<string, bool> isName)
+    public static string Checked(DbCommand command, string query, PatientSource source, Func<string, bool> isIdentifier)
     {
         if (source.Database != PostgreSql)
             return query;
         // The driver splits a text into statements, unless the command has a parameter without a name. The server
         // refuses a text with several statements. The parameter is a blob, so that a stray $1 usually fails.
-        var unused = command.CreateParameter();
-        unused.Value = Array.Empty<byte>();
-        command.Parameters.Add(unused);
+        var dummyParameter = command.CreateParameter();
+        dummyParameter.Value = Array.Empty<byte>();
+        command.Parameters.Add(dummyParameter);
         command.CommandText = query;
         List<(string Name, bool IsDecimal)> columns;
         using (var result = command.ExecuteReader(CommandBehavior.SchemaOnly))
@@ -113,17 +116,22 @@ internal static partial class QueryServer
             QueryRules.Check(source, (string[])SqlStatements.Run(command.Connection!,
                 "SELECT array_agg(DISTINCT proname::text) FROM pg_catalog.pg_proc WHERE prokind = 'a'")!);
         // The type numeric can have more digits than the driver reads, for example after a division.
-        return !columns.Exists(column => column.IsDecimal) ? query : $"""
-            SELECT {string.Join(", ", columns.Select((column, k) => $"{Value(column, k)} AS {Sql.Name(column.Name)}"))}
-            FROM ({LastSemicolon().Replace(query, match => match.Groups["end"].Success ? "" : match.Value)}
-            ) AS patients ({string.Join(", ", columns.Select((_, k) => $"c{k}"))})
+        if (!columns.Exists(column => column.IsDecimal))
+            return query;
+        var selectList = columns.Select((column, k) => $"{SelectExpression(column, k)} AS {Sql.Name(column.Name)}");
+        var subquery = LastSemicolon().Replace(query, match => match.Groups["end"].Success ? "" : match.Value);
+        var aliases = columns.Select((_, k) => $"c{k}");
+        return $"""
+            SELECT {string.Join(", ", selectList)}
+            FROM ({subquery}
+            ) AS patients ({string.Join(", ", aliases)})
             """;
 
-        string Value((string Name, bool IsDecimal) column, int k)
+        string SelectExpression((string Name, bool IsDecimal) column, int k)
         {
             if (!column.IsDecimal)
                 return $"c{k}";
-            if (isName(column.Name))
+            if (isIdentifier(column.Name))
                 return $"trim_scale(c{k}::numeric)::text";
             return $"c{k}::numeric::float8";
         }

@@ -12,31 +12,35 @@ namespace FedActors.Data.Sections;
 /// </summary>
 public static class PatientSection
 {
+    private const int MinMegabytes = 64, MaxMegabytes = 1 << 20, DefaultMegabytes = 4096;
+
     /// <param name="data">The section. Receives the faults.</param>
     /// <param name="folder">The folder to look for the query's files in before the folder of this file; or
     /// null.</param>
     public static PatientSource Read(ISectionReader data, string? folder = null)
     {
-        var own = data.Folder;
-        var (query, where) = Query(data, own);
+        var sectionFolder = data.Folder;
+        var (query, where) = Query(data, sectionFolder);
         var database = data.Text("source", PatientSource.Files);
         var connection = data.Text("connection-file", "");
         if (database != PatientSource.Files && connection.Length == 0)
             data.Report(InputFaults.MissingKey, $"The database '{database}' needs a connection.", "connection-file",
                 "Name a file with the connection string, for example: Host=db;Database=omop;Username=reader.");
-        var words = data.Section("words");
+        var nouns = data.Section("words");
         var description = new DataDescription(
-            data.Text("title", ""), words.Text("positive", ""), words.Text("plural", ""), words.Text("case", ""),
+            data.Text("title", ""), nouns.Text("positive", ""), nouns.Text("plural", ""), nouns.Text("case", ""),
             data.Text("attribution", ""), data.Text("files-from", ""));
-        words.Done();
+        nouns.Done();
         var source = new PatientSource(query, where)
         {
             Database = database,
-            Connection = connection.Length == 0 ? "" : TextOf(data, "connection-file", Path.Combine(own, connection)),
-            Folders = folder is null ? [own] : [folder, own],
+            Connection = connection.Length == 0
+                ? ""
+                : TextOf(data, "connection-file", Path.Combine(sectionFolder, connection)),
+            Folders = folder is null ? [sectionFolder] : [folder, sectionFolder],
             Sha256 = Sums(data.Section("sha256")),
             Story = description,
-            MemoryMegabytes = (int)data.Integer("memory", 64, 1 << 20, 4096),
+            MemoryMegabytes = (int)data.Integer("memory", MinMegabytes, MaxMegabytes, DefaultMegabytes),
             TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
                 TimeSpan.FromMinutes(10)),
         };
@@ -77,16 +81,16 @@ public static class PatientSection
 
     private static ImmutableSortedDictionary<string, Digest> Sums(ISectionReader section)
     {
-        var sums = ImmutableSortedDictionary.CreateBuilder<string, Digest>(StringComparer.Ordinal);
+        var checksums = ImmutableSortedDictionary.CreateBuilder<string, Digest>(StringComparer.Ordinal);
         foreach (var file in section.Keys)
         {
             var text = section.Text(file);
-            if (Digest.TryParse(text, out var sum))
-                sums[file] = sum;
+            if (Digest.TryParse(text, out var checksum))
+                checksums[file] = checksum;
             else
                 section.Report(InputFaults.WrongType, "The value is not a SHA-256.", file, "Write 64 hex digits.");
         }
         section.Done();
-        return sums.ToImmutable();
+        return checksums.ToImmutable();
     }
 }

@@ -7,7 +7,7 @@ using JpegDecoder = Sdcb.SimdCodecs.Jpeg.JpegDecoder;
 
 namespace FedActors.Images.Reading;
 
-/// <summary>The numbers of one frame, as the file stores them. The samples of a pixel stand together.</summary>
+/// <summary>The stored sample values of one frame. The samples of a pixel are interleaved.</summary>
 internal sealed record StoredFrame(int Width, int Height, int Samples, ushort[] Numbers);
 
 /// <summary>Decompresses the frames of DICOM files.</summary>
@@ -16,7 +16,9 @@ internal static class DicomCodecs
     // T.81, table B.1: the kind of compression is the last digit of the marker SOFn.
     private const int Lossless = 3;
 
-    /// <summary>Runs of equal bytes (PS3.5, annex G).</summary>
+    private const byte MarkerPrefix = 0xff, EndOfImage = 0xd9, StartOfScan = 0xda, DefineRestartInterval = 0xdd;
+
+    /// <summary>Decodes run-length encoding (PS3.5, annex G).</summary>
     /// <param name="size">The bytes of the frame.</param>
     /// <param name="width">The bytes of a number. Each byte of it has its own segment, the highest one first.</param>
     /// <returns>Planes of numbers, the lowest byte first.</returns>
@@ -33,6 +35,8 @@ internal static class DicomCodecs
             var to = segment / width * width * plane + width - 1 - segment % width;
             for (var end = to + plane * width; to < end;)
             {
+                // PackBits: n >= 0 copies n + 1 literal bytes, n < 0 repeats the next byte 1 - n times, and -128 does
+                // nothing.
                 var control = (sbyte)packed[from++];
                 if (control == -128)
                     continue;
@@ -44,12 +48,12 @@ internal static class DicomCodecs
         return bytes;
     }
 
-    /// <summary>Whether this is the usual JPEG: with loss, and of 8 bits.</summary>
+    /// <summary>Whether the stream is lossy 8-bit JPEG.</summary>
     public static bool IsBaseline(ReadOnlySpan<byte> jpeg) => HeadersOf(jpeg) is { Process: not Lossless, Bits: <= 8 };
 
-    /// <summary>JPEG with and without loss, of 8 to 16 bits.</summary>
-    /// <param name="isYbr">The file says that its colours are brightness, blue and red. They become RGB only if
-    /// <see cref="IsBaseline"/>.</param>
+    /// <summary>Decodes lossy or lossless JPEG with 8 to 16 bits.</summary>
+    /// <param name="isYbr">Whether the file declares YCbCr colours. They are converted to RGB only if <see
+    /// cref="IsBaseline"/>.</param>
     public static StoredFrame Jpeg(ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
     {
         CheckEnd(jpeg.Span);
@@ -73,28 +77,29 @@ internal static class DicomCodecs
     {
         // Skip the headers, because a preview in them has its own end marker.
         var at = 2;
-        while (at + 4 < jpeg.Length && jpeg[at] == 0xff && jpeg[at + 1] != 0xda)
-            at += jpeg[at + 1] == 0xff ? 1 : 2 + (jpeg[at + 2] << 8 | jpeg[at + 3]);
-        if (at >= jpeg.Length || jpeg[at..].IndexOf((ReadOnlySpan<byte>)[0xff, 0xd9]) < 0)
+        while (at + 4 < jpeg.Length && jpeg[at] == MarkerPrefix && jpeg[at + 1] != StartOfScan)
+            at += jpeg[at + 1] == MarkerPrefix ? 1 : 2 + (jpeg[at + 2] << 8 | jpeg[at + 3]);
+        if (at >= jpeg.Length || jpeg[at..].IndexOf((ReadOnlySpan<byte>)[MarkerPrefix, EndOfImage]) < 0)
             throw new InvalidDataException("The file ends too early.");
     }
 
     public static StoredFrame Jpeg2000(ReadOnlyMemory<byte> codestream, bool isHighThroughput)
     {
-        // The decoder reads only numbers without a sign. T.800, A.5.1 and G.1.2: if the sign's bit is cleared in the
-        // header, all numbers come out larger by half of their range.
-        const int bits = 42;
-        // Some files have the stream in a JP2 file, which DICOM does not allow.
+        // The decoder supports only unsigned samples. Clearing the sign bit in the header shifts all samples up by half
+        // their range (T.800, A.5.1 and G.1.2), which is subtracted afterwards.
+        const int DepthOffset = 42; // of the first component's Ssiz field, whose highest bit is the sign
+        // Some files wrap the codestream in a JP2 container, which DICOM does not allow. Skip to the markers SOC and
+        // SIZ.
         var start = codestream.Span.IndexOf((ReadOnlySpan<byte>)[0xff, 0x4f, 0xff, 0x51]);
         var bytes = codestream[Math.Max(0, start)..].ToArray();
-        var isSigned = bytes[bits] >= 128;
-        for (var i = 0; isSigned && i < BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(bits - 2)); i++)
-            bytes[bits + 3 * i] &= 127;
-        var (frame, depth) = isHighThroughput ? InstalledCodecs.Jpeg2000(bytes) : Part1();
+        var isSigned = bytes[DepthOffset] >= 128;
+        for (var i = 0; isSigned && i < BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(DepthOffset - 2)); i++)
+            bytes[DepthOffset + 3 * i] &= 127;
+        var (frame, depth) = isHighThroughput ? InstalledCodecs.Jpeg2000(bytes) : DecodePart1();
         var half = isSigned ? 1 << (depth - 1) : 0;
         return frame with { Numbers = Array.ConvertAll(frame.Numbers, value => (ushort)(value - half)) };
 
-        (StoredFrame, int) Part1()
+        (StoredFrame, int) DecodePart1()
         {
             try
             {
@@ -115,25 +120,27 @@ internal static class DicomCodecs
     {
         var predictor = jpeg[headers.PredictorAt];
         var shift = jpeg[headers.PredictorAt + 2];
-        var hasMoreScans = jpeg.AsSpan(headers.PredictorAt).IndexOf((ReadOnlySpan<byte>)[0xff, 0xda]) >= 0;
+        var hasMoreScans = jpeg.AsSpan(headers.PredictorAt)
+            .IndexOf((ReadOnlySpan<byte>)[MarkerPrefix, StartOfScan]) >= 0;
         if (predictor != 1 && (shift != 0 || headers.HasRestarts || hasMoreScans))
             throw new NotSupportedException(
                 $"lossless JPEG with predictor {predictor} and restarts, several scans or a point transform");
         jpeg[headers.PredictorAt] = 1;
         var image = LosslessJpeg.FromMemory(jpeg);
         var decoded = image.Samples;
-        var numbers = image.Samples.ToArray();
-        var pixel = image.Components;
+        var values = image.Samples.ToArray();
+        var pixelStride = image.Components;
         var row = image.Components * image.Width;
         // All predictors agree in the first row and in the first column.
-        for (var i = row; predictor != 1 && i < numbers.Length; i++)
+        for (var i = row; predictor != 1 && i < values.Length; i++)
         {
-            if (i % row < pixel)
+            if (i % row < pixelStride)
                 continue;
-            var prediction = Predict(predictor, numbers[i - pixel], numbers[i - row], numbers[i - row - pixel]);
-            numbers[i] = (ushort)((prediction + decoded[i] - decoded[i - pixel]) & ((1 << headers.Bits) - 1));
+            var prediction =
+                Predict(predictor, values[i - pixelStride], values[i - row], values[i - row - pixelStride]);
+            values[i] = (ushort)((prediction + decoded[i] - decoded[i - pixelStride]) & ((1 << headers.Bits) - 1));
         }
-        return new StoredFrame(image.Width, image.Height, image.Components, numbers);
+        return new StoredFrame(image.Width, image.Height, image.Components, values);
     }
 
     // T.81, table H.1.
@@ -157,7 +164,7 @@ internal static class DicomCodecs
         var height = decoder.Height;
         var samples = decoder.NumberOfComponents;
         var frame = new StoredFrame(width, height, samples, new ushort[checked(width * height * samples)]);
-        decoder.SetOutputWriter(new Blocks(frame, (1 << decoder.Precision) - 1));
+        decoder.SetOutputWriter(new ClampingBlockWriter(frame, (1 << decoder.Precision) - 1));
         decoder.Decode();
         return frame;
     }
@@ -171,22 +178,23 @@ internal static class DicomCodecs
         for (var at = 2; at + 4 < jpeg.Length; at += 2 + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 2)..]))
         {
             var marker = jpeg[at + 1];
+            // The start-of-frame markers SOF0 to SOF15. DHT, JPG and DAC lie in the same range.
             if (marker is >= 0xc0 and <= 0xcf and not (0xc4 or 0xc8 or 0xcc))
                 (process, bits) = (marker & 15, jpeg[at + 4]);
-            else if (marker == 0xdd)
+            else if (marker == DefineRestartInterval)
                 hasRestarts = BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 4)..]) > 0;
-            else if (marker == 0xda)
+            else if (marker == StartOfScan)
                 return new JpegHeaders(process, bits, hasRestarts, at + 5 + 2 * jpeg[at + 4]);
         }
         throw new InvalidDataException("The JPEG stream has no image.");
     }
 
     /// <param name="Process">The kind of compression.</param>
-    /// <param name="PredictorAt">Lossless JPEG: the place of the first scan's predictor in the stream.</param>
+    /// <param name="PredictorAt">For lossless JPEG: the offset of the first scan's predictor in the stream.</param>
     private sealed record JpegHeaders(int Process, int Bits, bool HasRestarts, int PredictorAt);
 
     // Near sharp edges, JPEG overshoots the range of the numbers.
-    private sealed class Blocks(StoredFrame frame, int highest) : JpegBlockOutputWriter
+    private sealed class ClampingBlockWriter(StoredFrame frame, int maxValue) : JpegBlockOutputWriter
     {
         public override void WriteBlock(ref short blockRef, int componentIndex, int x, int y)
         {
@@ -196,7 +204,7 @@ internal static class DicomCodecs
                 {
                     int number = Unsafe.Add(ref blockRef, 8 * row + column);
                     frame.Numbers[((y + row) * frame.Width + x + column) * frame.Samples + componentIndex] =
-                        (ushort)Math.Clamp(number, 0, highest);
+                        (ushort)Math.Clamp(number, 0, maxValue);
                 }
             }
         }

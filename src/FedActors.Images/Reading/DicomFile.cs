@@ -45,11 +45,12 @@ internal sealed class DicomFile
     private const uint ModalityLut = 0x0028_3000, UnknownLength = uint.MaxValue;
     private const int Start = 132, DeepestSequence = 32;
 
-    // Scans shrink to about a third. A mask shrinks far more, so a small result is always allowed.
+    // Limits against decompression bombs. Scans compress about 3:1, but masks far more, so a small output is always
+    // allowed.
     private const int LargestGrowth = 100, AlwaysUnpacked = 64 << 20;
 
-    // Files with many frames may keep the window and the scale in sequences: those for all frames and for each frame,
-    // and in them those of the window and of the scale.
+    // Multi-frame files may store the window and the rescale values in sequences: Shared Functional Groups, Per-Frame
+    // Functional Groups, and within them Frame VOI LUT and Pixel Value Transformation.
     private static readonly uint[] OpenedSequences = [0x5200_9229, 0x5200_9230, 0x0028_9132, 0x0028_9145];
 
     private static readonly string[] LongKinds =
@@ -66,15 +67,16 @@ internal sealed class DicomFile
     public DicomFile(ReadOnlyMemory<byte> file)
     {
         _data = file;
+        // Group 2 is the file meta information, which is always little-endian with explicit VR.
         while (_at + 2 <= _data.Length && BinaryPrimitives.ReadUInt16LittleEndian(_data.Span[_at..]) == 2)
-            ReadElement(0, isKept: true);
+            ReadElement(0, storesValues: true);
         Syntax = Text(DicomTag.TransferSyntax);
         if (Syntax == DicomSyntax.Deflated)
             (_data, _at) = (Inflate(_data[_at..]), 0);
         _hasKinds = Syntax != DicomSyntax.ImplicitLittleEndian;
         _isBigEndian = Syntax == DicomSyntax.BigEndian;
         while (Pixels.Count == 0 && _at < _data.Length)
-            ReadElement(0, isKept: true);
+            ReadElement(0, storesValues: true);
     }
 
     public string Syntax { get; }
@@ -97,14 +99,17 @@ internal sealed class DicomFile
     public float? Number(DicomTag tag) => NumberOf(_values.GetValueOrDefault(tag));
 
     /// <summary>The number for each frame. PET often has another scale in each frame.</summary>
-    public Func<int, float?> Numbers(DicomTag tag, int frames) =>
-        _nested.FindAll(one => one.Tag == tag) is var own && own.Count == frames
-            ? frame => NumberOf(own[frame].Value)
-            : _ => Number(tag);
+    public Func<int, float?> Numbers(DicomTag tag, int frames)
+    {
+        var perFrame = _nested.FindAll(one => one.Tag == tag);
+        if (perFrame.Count == frames)
+            return frame => NumberOf(perFrame[frame].Value);
+        return _ => Number(tag);
+    }
 
     /// <summary>A number that is stored in two bytes.</summary>
-    public int Whole(DicomTag tag, int absent) =>
-        _values.TryGetValue(tag, out var value) && value.Length >= 2 ? Words(tag)[0] : absent;
+    public int Whole(DicomTag tag, int fallback) =>
+        _values.TryGetValue(tag, out var value) && value.Length >= 2 ? Words(tag)[0] : fallback;
 
     /// <summary>All numbers of two bytes.</summary>
     public ushort[] Words(DicomTag tag)
@@ -129,20 +134,20 @@ internal sealed class DicomFile
     // Deflate can shrink data a thousandfold. So count the bytes first, and keep them only if they are few enough.
     private static byte[] Inflate(ReadOnlyMemory<byte> data)
     {
-        var packed = data.ToArray();
-        var limit = Math.Clamp((long)LargestGrowth * packed.Length, AlwaysUnpacked, Array.MaxLength);
-        var whole = new byte[CountInflated(packed, limit)];
-        using var deflate = new DeflateStream(new MemoryStream(packed), CompressionMode.Decompress);
-        deflate.ReadExactly(whole);
-        return whole;
+        var compressed = data.ToArray();
+        var limit = Math.Clamp((long)LargestGrowth * compressed.Length, AlwaysUnpacked, Array.MaxLength);
+        var inflated = new byte[CountInflated(compressed, limit)];
+        using var deflate = new DeflateStream(new MemoryStream(compressed), CompressionMode.Decompress);
+        deflate.ReadExactly(inflated);
+        return inflated;
     }
 
-    private static long CountInflated(byte[] packed, long limit)
+    private static long CountInflated(byte[] compressed, long limit)
     {
-        using var deflate = new DeflateStream(new MemoryStream(packed), CompressionMode.Decompress);
-        var piece = new byte[1 << 16];
+        using var deflate = new DeflateStream(new MemoryStream(compressed), CompressionMode.Decompress);
+        var buffer = new byte[1 << 16];
         var length = 0L;
-        for (int read; (read = deflate.Read(piece)) > 0;)
+        for (int read; (read = deflate.Read(buffer)) > 0;)
         {
             length += read;
             if (length > limit)
@@ -152,7 +157,7 @@ internal sealed class DicomFile
     }
 
     /// <returns>False at the end of an item or sequence.</returns>
-    private bool ReadElement(int depth, bool isKept)
+    private bool ReadElement(int depth, bool storesValues)
     {
         var tag = ReadTag();
         if (tag is ItemEnd or SequenceEnd)
@@ -160,23 +165,23 @@ internal sealed class DicomFile
             Take(4);
             return false;
         }
-        var (kind, length) = ReadLength();
+        var (vr, length) = ReadLength();
         var start = _at;
         if (tag == PixelData)
         {
             var pixels = length == UnknownLength ? ReadFragments() : [Take(length)];
             // A small preview in a sequence has pixels, too.
             if (depth == 0)
-                Pixels = _isBigEndian && kind == "OW" ? [.. pixels.Select(Swap)] : pixels;
+                Pixels = _isBigEndian && vr == "OW" ? [.. pixels.Select(Swap)] : pixels;
         }
         else if (length == UnknownLength || OpenedSequences.Contains(tag))
         {
-            // PS3.5, 6.2.2: an unknown kind with an unknown length is a sequence without kinds.
-            (var hadKinds, _hasKinds) = (_hasKinds, _hasKinds && kind != "UN");
-            ReadItems(length, depth + 1, isKept && OpenedSequences.Contains(tag));
-            _hasKinds = hadKinds;
+            // PS3.5, 6.2.2: the value representation UN with an undefined length is a sequence with implicit VR.
+            (var wasExplicitVr, _hasKinds) = (_hasKinds, _hasKinds && vr != "UN");
+            ReadItems(length, depth + 1, storesValues && OpenedSequences.Contains(tag));
+            _hasKinds = wasExplicitVr;
         }
-        else if (isKept && Enum.IsDefined((DicomTag)tag))
+        else if (storesValues && Enum.IsDefined((DicomTag)tag))
         {
             var value = Take(length);
             _values.TryAdd((DicomTag)tag, value);
@@ -190,7 +195,7 @@ internal sealed class DicomFile
         return true;
     }
 
-    private void ReadItems(uint length, int depth, bool isKept)
+    private void ReadItems(uint length, int depth, bool storesValues)
     {
         if (depth > DeepestSequence)
             throw new InvalidDataException("Its sequences are nested too deeply.");
@@ -204,7 +209,7 @@ internal sealed class DicomFile
             if (tag != Item)
                 throw new InvalidDataException("A sequence has no items.");
             var itemEnd = itemLength == UnknownLength ? _data.Length : _at + (long)itemLength;
-            while (_at < itemEnd && ReadElement(depth, isKept)) { }
+            while (_at < itemEnd && ReadElement(depth, storesValues)) { }
         }
     }
 
@@ -219,16 +224,17 @@ internal sealed class DicomFile
 
     private uint ReadTag() => (uint)Word(Take(2).Span) << 16 | Word(Take(2).Span);
 
-    // With kinds, most lengths have two bytes. Those of a few kinds have four, after two empty ones.
+    // With an explicit value representation (VR), most lengths have two bytes. A few VRs have two reserved bytes and
+    // then a four-byte length.
     private (string Kind, uint Length) ReadLength()
     {
         if (!_hasKinds)
             return ("", Long());
-        var kind = Encoding.ASCII.GetString(Take(2).Span);
-        if (!LongKinds.Contains(kind))
-            return (kind, Word(Take(2).Span));
+        var vr = Encoding.ASCII.GetString(Take(2).Span);
+        if (!LongKinds.Contains(vr))
+            return (vr, Word(Take(2).Span));
         Take(2);
-        return (kind, Long());
+        return (vr, Long());
     }
 
     private ushort Word(ReadOnlySpan<byte> bytes) => _isBigEndian

@@ -11,7 +11,8 @@ namespace FedActors.Images.Reading;
 /// <summary>The pictures in a DICOM file.</summary>
 internal sealed class DicomImage
 {
-    // Only these names may stand in a message. In a damaged file, a value can reach into the next element.
+    // Only these known values may be quoted in a message. In a damaged file, a value can run into the next element,
+    // which may identify the patient.
     private static readonly string[] OtherColours =
         ["HSV", "ARGB", "CMYK", "XYB", "YBR_PARTIAL_422", "YBR_PARTIAL_420"];
 
@@ -43,10 +44,7 @@ internal sealed class DicomImage
             throw new InvalidDataException("The size of the image is missing or wrong.");
         if ((long)_width * _height > ImageReader.MostPixels)
             throw new NotSupportedException(ImageReader.TooLarge);
-        if ((_samples, _colours) is not ((1, "MONOCHROME1" or "MONOCHROME2" or "PALETTE COLOR")
-            or (3, "RGB" or "YBR_FULL" or "YBR_FULL_422" or "YBR_RCT" or "YBR_ICT"))
-            && (_samples, _colours, _coding) is not ((3, "YBR_PARTIAL_420", PixelCoding.Video)
-                or (3, "XYB", PixelCoding.JpegXl)))
+        if (!HasSupportedInterpretation)
             throw new NotSupportedException(OtherColours.Contains(_colours)
                 ? $"DICOM with the photometric interpretation '{_colours}'"
                 : "DICOM with an unknown or unsuitable photometric interpretation");
@@ -64,7 +62,8 @@ internal sealed class DicomImage
     public IEnumerable<Picture> Read(GreyWindow? window)
     {
         var frames = _coding == PixelCoding.Video
-            ? InstalledCodecs.Video(_file.Pixels.Skip(1).SelectMany(part => part.ToArray()).ToArray(), _samples, Frames)
+            ? InstalledCodecs.Video(
+                _file.Pixels.Skip(1).SelectMany(fragment => fragment.ToArray()).ToArray(), _samples, Frames)
             : Enumerable.Range(0, Frames).Select(Stored);
         var slopes = _file.Numbers(DicomTag.RescaleSlope, Frames);
         var intercepts = _file.Numbers(DicomTag.RescaleIntercept, Frames);
@@ -109,7 +108,7 @@ internal sealed class DicomImage
             window.Apply(values);
         else if (_bits <= 8)
         {
-            // All greys that the file could have.
+            // Use a window that spans the full range of stored values.
             var range = (1 << _bits) - 1;
             var lowest = _isSigned ? -(1 << (_bits - 1)) : 0;
             new GreyWindow(slope * (lowest + range / 2f) + intercept, slope * range, "LINEAR_EXACT").Apply(values);
@@ -117,14 +116,15 @@ internal sealed class DicomImage
         else
         {
             var padding = _file.Whole(DicomTag.PixelPaddingValue, -1);
-            var one = InUnit(padding);
-            var other = InUnit(_file.Whole(DicomTag.PixelPaddingRangeLimit, padding));
-            GreyWindow.Stretch(values, padding < 0 ? null : (Math.Min(one, other), Math.Max(one, other)));
+            var paddingValue = Rescale(padding);
+            var paddingLimit = Rescale(_file.Whole(DicomTag.PixelPaddingRangeLimit, padding));
+            GreyWindow.Stretch(values, padding < 0
+                ? null : (Math.Min(paddingValue, paddingLimit), Math.Max(paddingValue, paddingLimit)));
         }
         if (_colours == "MONOCHROME1")
             TensorPrimitives.Subtract(1, values, values);
 
-        float InUnit(int stored) => (_isSigned ? (short)stored : stored) * slope + intercept;
+        float Rescale(int stored) => (_isSigned ? (short)stored : stored) * slope + intercept;
     }
 
     private GreyWindow? OwnWindow()
@@ -166,7 +166,7 @@ internal sealed class DicomImage
         return colours;
     }
 
-    // Entries of 8 bits may lie in pairs.
+    // Two 8-bit entries may be packed into each 16-bit word.
     private static float[] Palette(ushort[] words, int entries, int bits)
     {
         if (bits == 8 && words.Length == (entries + 1) / 2 && entries > 1)
@@ -190,6 +190,12 @@ internal sealed class DicomImage
         PixelCoding.JpegXl => InstalledCodecs.JpegXl(Compressed(frame), _samples),
         _ => throw new NotSupportedException($"single frames of {_coding}"),
     };
+
+    private bool HasSupportedInterpretation => (_samples, _colours, _coding)
+        is (1, "MONOCHROME1" or "MONOCHROME2" or "PALETTE COLOR", _)
+        or (3, "RGB" or "YBR_FULL" or "YBR_FULL_422" or "YBR_RCT" or "YBR_ICT", _)
+        or (3, "YBR_PARTIAL_420", PixelCoding.Video)
+        or (3, "XYB", PixelCoding.JpegXl);
 
     private bool IsPlanar => _file.Whole(DicomTag.PlanarConfiguration, 0) == 1;
 
@@ -216,35 +222,39 @@ internal sealed class DicomImage
         var plane = _width * _height;
         for (var i = 0; i < stored.Length; i++)
         {
-            var from = HasSharedColours ? i / 6 * 4 + (i % 6) switch { 0 => 0, 3 => 1, 1 or 4 => 2, _ => 3 }
-                : isPlanar ? i % _samples * plane + i / _samples
-                : i;
+            var from = i;
+            // Six output samples (two pixels) come from four stored samples: Y, Y, Cb, Cr.
+            if (HasSharedColours)
+                from = i / 6 * 4 + (i % 6) switch { 0 => 0, 3 => 1, 1 or 4 => 2, _ => 3 };
+            else if (isPlanar)
+                from = i % _samples * plane + i / _samples;
             stored[i] = (ushort)((_bytes == 1 ? bytes[from] : bytes[2 * from] | bytes[2 * from + 1] << 8) >> shift);
         }
         return stored;
     }
 
-    // The parts of a frame. The first part of the file is a table of the frames' offsets, which may be empty.
+    // Joins the fragments of a frame. The first item of the pixel data is the Basic Offset Table, which may be empty.
     private ReadOnlyMemory<byte> Compressed(int frame)
     {
-        var table = _file.Pixels[0];
-        var parts = _file.Pixels.Skip(1).ToList();
-        if (parts.Count == Frames)
-            return parts[frame];
-        if (Frames > 1 && table.Length != 4 * Frames)
+        var offsetTable = _file.Pixels[0];
+        var fragments = _file.Pixels.Skip(1).ToList();
+        if (fragments.Count == Frames)
+            return fragments[frame];
+        if (Frames > 1 && offsetTable.Length != 4 * Frames)
             throw new NotSupportedException("DICOM whose frames cannot be told apart");
         var from = Frames == 1 ? 0 : Offset(frame);
         var to = frame + 1 < Frames ? Offset(frame + 1) : long.MaxValue;
-        var whole = new List<byte>();
-        var at = 0L;
-        foreach (var part in parts)
+        var frameBytes = new List<byte>();
+        var fragmentOffset = 0L;
+        foreach (var fragment in fragments)
         {
-            if (at >= from && at < to)
-                whole.AddRange(part.ToArray());
-            at += 8 + part.Length;
+            if (fragmentOffset >= from && fragmentOffset < to)
+                frameBytes.AddRange(fragment.ToArray());
+            // Each fragment has a header of 8 bytes: its tag and its length.
+            fragmentOffset += 8 + fragment.Length;
         }
-        return whole.ToArray();
+        return frameBytes.ToArray();
 
-        long Offset(int i) => BitConverter.ToUInt32(table.Span[(4 * i)..]);
+        long Offset(int i) => BitConverter.ToUInt32(offsetTable.Span[(4 * i)..]);
     }
 }

@@ -27,7 +27,8 @@ internal static partial class DicomSyntax
             or Jpeg + "103" or Jpeg + "103.1" or Jpeg + "104" or Jpeg + "104.1" or Jpeg + "107" or Jpeg + "108" =>
             PixelCoding.Video,
         "" => throw new NotSupportedException("a file without a transfer syntax"),
-        // In a damaged file, a value can reach into the next element. So only a number of the standard may be shown.
+        // In a damaged file, a value can run into the next element, which may identify the patient. So only a standard
+        // UID may be quoted.
         _ => throw new NotSupportedException(OfTheStandard().IsMatch(syntax)
             ? $"{NameOf(syntax)} ({syntax})"
             : "a private or damaged transfer syntax"),
@@ -44,6 +45,7 @@ internal static partial class DicomSyntax
         _ => "an unknown transfer syntax",
     };
 
+    // A transfer syntax UID that the DICOM standard could define, such as 1.2.840.10008.1.2.4.92.
     [GeneratedRegex(@"^1\.2\.840\.10008\.1\.20?(\.[0-9]{1,3}){0,3}\z")]
     private static partial Regex OfTheStandard();
 }

@@ -14,19 +14,20 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
     /// <summary>The hash of the file; empty if it is not known.</summary>
     public string Sha256 { get; init; } = "";
 
-    public static ImageFacts Faulty(string fault) => new("", 0, false, false) { Fault = fault };
+    public static ImageFacts Faulty(string fault) =>
+        new(Size: "", Bits: 0, HasFrames: false, HasBurntInText: false) { Fault = fault };
 
     /// <summary>Counts and names the files that differ from most others, and copies. Warns of text in images.
     /// </summary>
     /// <param name="files">The readable files, at least one.</param>
     public static IEnumerable<string> Notes(IReadOnlyList<(string Name, ImageFacts Facts)> files)
     {
-        var size = files.CountBy(file => file.Facts.Size).MaxBy(count => count.Value).Key;
-        var bits = files.CountBy(file => file.Facts.Bits).MaxBy(count => count.Value).Key;
+        var commonSize = files.CountBy(file => file.Facts.Size).MaxBy(count => count.Value).Key;
+        var commonBits = files.CountBy(file => file.Facts.Bits).MaxBy(count => count.Value).Key;
         (string Title, Func<ImageFacts, bool> Applies)[] kinds =
         [
-            ($"Images of another size than {size}, which are resized too", one => one.Size != size),
-            ($"Images of another depth than {bits} bits, which may need a window", one => one.Bits != bits),
+            ($"Images of another size than {commonSize}, which are resized too", one => one.Size != commonSize),
+            ($"Images of another depth than {commonBits} bits, which may need a window", one => one.Bits != commonBits),
             ("Files with several frames, whose rows are named FILE#1, FILE#2 and need the join in docs/images.md",
                 one => one.HasFrames),
             ("Files that say that text is part of their pixels", one => one.HasBurntInText),
@@ -36,8 +37,8 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
             if (files.Where(file => applies(file.Facts)).Select(file => file.Name).ToList() is [_, ..] names)
                 yield return $"{title}: {Counted(names)}.";
         }
-        var seen = new HashSet<string>();
-        if (files.Where(file => file.Facts.Sha256.Length > 0 && !seen.Add(file.Facts.Sha256))
+        var seenHashes = new HashSet<string>();
+        if (files.Where(file => file.Facts.Sha256.Length > 0 && !seenHashes.Add(file.Facts.Sha256))
             .Select(file => file.Name).ToList() is [_, ..] copies)
             yield return $"Exact copies of another file: {Counted(copies)}. Remove them, or give them the same "
                 + "patient. Otherwise an image can both train and test.";

@@ -18,7 +18,7 @@ internal static partial class InstalledCodecs
 
     private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(10);
 
-    /// <summary>JPEG-LS, with and without loss.</summary>
+    /// <summary>Decodes lossless or near-lossless JPEG-LS.</summary>
     public static StoredFrame JpegLs(ReadOnlyMemory<byte> stream)
     {
         if (!NativeLibrary.TryLoad(CharLs, out _))
@@ -28,21 +28,22 @@ internal static partial class InstalledCodecs
         var decoder = CreateDecoder();
         try
         {
-            Check(SetSource(decoder, stream.Span, stream.Length));
-            Check(ReadHeader(decoder));
-            Check(GetFrame(decoder, out var frame));
-            Check(GetInterleaving(decoder, out var interleaving));
+            ThrowOnError(SetSource(decoder, stream.Span, stream.Length));
+            ThrowOnError(ReadHeader(decoder));
+            ThrowOnError(GetFrame(decoder, out var frame));
+            ThrowOnError(GetInterleaving(decoder, out var interleaving));
             if ((long)frame.Width * frame.Height > ImageReader.MostPixels)
                 throw new NotSupportedException(ImageReader.TooLarge);
             var plane = frame.Width * frame.Height;
-            var size = frame.Bits > 8 ? 2 : 1;
-            var bytes = new byte[checked(plane * frame.Samples * size)];
-            Check(Decode(decoder, bytes, bytes.Length, stride: 0));
-            var stored = new ushort[bytes.Length / size];
+            var bytesPerSample = frame.Bits > 8 ? 2 : 1;
+            var bytes = new byte[checked(plane * frame.Samples * bytesPerSample)];
+            ThrowOnError(Decode(decoder, bytes, bytes.Length, stride: 0));
+            var stored = new ushort[bytes.Length / bytesPerSample];
             for (var i = 0; i < stored.Length; i++)
             {
+                // Interleave mode 0 stores each component as a separate plane.
                 var from = interleaving == 0 ? i % frame.Samples * plane + i / frame.Samples : i;
-                stored[i] = size == 1 ? bytes[from] : BitConverter.ToUInt16(bytes, 2 * from);
+                stored[i] = bytesPerSample == 1 ? bytes[from] : BitConverter.ToUInt16(bytes, 2 * from);
             }
             return new StoredFrame(frame.Width, frame.Height, frame.Samples, stored);
         }
@@ -51,14 +52,14 @@ internal static partial class InstalledCodecs
             DestroyDecoder(decoder);
         }
 
-        static void Check(int error)
+        static void ThrowOnError(int error)
         {
             if (error != 0)
                 throw new InvalidDataException("The JPEG-LS stream cannot be read.");
         }
     }
 
-    /// <summary>JPEG 2000, also High-Throughput, with numbers that have no sign.</summary>
+    /// <summary>Decodes JPEG 2000 with unsigned samples, including High-Throughput JPEG 2000.</summary>
     public static (StoredFrame Frame, int Bits) Jpeg2000(ReadOnlyMemory<byte> stream) =>
         Run("this kind of JPEG 2000", "libopenjp2-tools", stream, "in.j2c", "opj_decompress -i in.j2c -o out.pnm")
             .Single();
@@ -131,22 +132,23 @@ internal static partial class InstalledCodecs
         var header = NetpbmHeader().Match(Encoding.Latin1.GetString(file, 0, Math.Min(file.Length, 200)));
         if (!header.Success)
             throw new InvalidDataException("The decoder wrote no grey or colour picture.");
-        var samples = Number(1) == 5 ? 1 : 3;
-        var width = Number(2);
-        var height = Number(3);
-        var bits = int.Log2(Number(4)) + 1;
+        var samples = ParseGroup(1) == 5 ? 1 : 3;
+        var width = ParseGroup(2);
+        var height = ParseGroup(3);
+        var bits = int.Log2(ParseGroup(4)) + 1;
         var stored = new ushort[checked(width * height * samples)];
         var pixels = file.AsSpan(header.Length);
         for (var i = 0; i < stored.Length; i++)
             stored[i] = bits > 8 ? BinaryPrimitives.ReadUInt16BigEndian(pixels[(2 * i)..]) : pixels[i];
         return (new StoredFrame(width, height, samples, stored), bits);
 
-        int Number(int group) => int.Parse(header.Groups[group].Value, CultureInfo.InvariantCulture);
+        int ParseGroup(int group) => int.Parse(header.Groups[group].Value, CultureInfo.InvariantCulture);
     }
 
     private static NotSupportedException Missing(string format, string package) =>
         new($"{format}, until you install the package {package}");
 
+    // "P5 640 480 255 ": the format (5 is grey, 6 is colour), an optional comment, width, height and maximum value.
     [GeneratedRegex(@"^P([56])\s(?:#.*\n)?(\d+)\s(\d+)\s(\d+)\s")]
     private static partial Regex NetpbmHeader();
 

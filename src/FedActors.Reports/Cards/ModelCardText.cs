@@ -29,7 +29,8 @@ internal sealed class ModelCardText(ModelCardView card)
         OutcomeKind.Class => $"The model gives a probability for each class of {TargetName}: {NameClasses()}. "
             + "Its answer is the most probable class.",
         OutcomeKind.Labels => $"The model gives a probability for each of these labels: {NameClasses()}.",
-        OutcomeKind.Real => $"The model estimates {TargetName}{(Target.Unit is { } unit ? $", in {unit}" : "")}.",
+        OutcomeKind.Real when Target.Unit is { } unit => $"The model estimates {TargetName}, in {unit}.",
+        OutcomeKind.Real => $"The model estimates {TargetName}.",
         OutcomeKind.Survival when Result.Horizon is { } horizon => $"The model gives the risk of {TargetName} until "
             + $"“{Result.Label(Target.Time)}” is {ResultText.Short(horizon)}.",
         OutcomeKind.Survival => $"The model gives the relative hazard of {TargetName}, and no absolute risk.",
@@ -43,7 +44,8 @@ internal sealed class ModelCardText(ModelCardView card)
             + $"for one patient. {privacy.Caveat}"
         : "No differential privacy, and so no ε. The model may reveal information about a training patient.";
 
-    /// <summary>Who may have trained the model. A filter can leave a hospital without patients.</summary>
+    /// <summary>Lists the hospitals that ran the job, and says how many of them trained. A filter can leave a hospital
+    /// without patients.</summary>
     public string DescribeSources()
     {
         var hospitals = $"The job ran at {ResultText.Enumerate(Result.Hospitals)}.";
@@ -54,7 +56,7 @@ internal sealed class ModelCardText(ModelCardView card)
         return $"{hospitals} Only {training} of them trained the model{names}.";
     }
 
-    /// <summary>One row for each input. The numbers of an encoder share a row.</summary>
+    /// <summary>Creates one row for each input. All features of an image encoder share one row.</summary>
     public TextTable TabulateInputs()
     {
         var encoded = Model.Encoders.SelectMany(one => one.Columns).ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -72,8 +74,8 @@ internal sealed class ModelCardText(ModelCardView card)
         yield return "The model is a research result. It is not approved for patient care.";
         if (card.Report.IsSimulation)
             yield return "This was a simulation: all hospitals ran on one computer.";
-        foreach (var limit in ListLimitsOfTests())
-            yield return limit;
+        foreach (var limitation in ListLimitsOfTests())
+            yield return limitation;
         if (Model.Outcome == OutcomeKind.Class)
             yield return $"The model knows only {NameClasses()}. It names one of them for every patient, also for one "
                 + "who belongs to none.";

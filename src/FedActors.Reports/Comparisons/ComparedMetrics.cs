@@ -50,12 +50,14 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     public static ComparedMetrics? Of(Predictions predictions, double threshold)
     {
         var hasCases = predictions.Truth.Rows > 0;
-        var figures = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
-        var all = Metrics.AddOwn(figures, predictions.Own, minPatients: 1);
-        return all is null ? null : all as ComparedMetrics ?? new ComparedMetrics(all);
+        var builtInMetrics = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
+        var all = Metrics.AddOwn(builtInMetrics, predictions.Own, minPatients: 1);
+        if (all is null)
+            return null;
+        return all as ComparedMetrics ?? new ComparedMetrics(all);
     }
 
-    /// <summary>Stands for a model that could not be made.</summary>
+    /// <summary>Creates the placeholder for a model that could not be trained.</summary>
     /// <param name="n">The number of held-out cases.</param>
     public static ComparedMetrics Fail(double n, string reason) => new() { N = n, Failed = reason };
 }
@@ -76,18 +78,18 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     /// <param name="byHospital">At least one, all evaluated on the same cases.</param>
     public static AloneSummary Of(ImmutableArray<ComparedMetrics> byHospital)
     {
-        ComparedMetrics[] made = [.. byHospital.Where(one => one.Failed is null)];
-        var mean = made.Length > 0
-            ? new ComparedMetrics(Metrics.Mean(made))
+        ComparedMetrics[] succeeded = [.. byHospital.Where(one => one.Failed is null)];
+        var mean = succeeded.Length > 0
+            ? new ComparedMetrics(Metrics.Mean(succeeded))
             : ComparedMetrics.Fail(byHospital[0].N, "No hospital has a model of its own.");
         return new AloneSummary(mean, byHospital);
     }
 
     /// <summary>Each hospital and the mean. Of many hospitals: the worst, the mean and the best.</summary>
-    /// <param name="meanOfFew">The label of the mean, if it follows all hospitals and leaves none out.</param>
-    public ImmutableArray<AloneRow> ListRows(string meanOfFew)
+    /// <param name="defaultMeanLabel">The label of the mean, if it follows all hospitals and leaves none out.</param>
+    public ImmutableArray<AloneRow> ListRows(string defaultMeanLabel)
     {
-        var mean = new AloneRow(NameMean(meanOfFew), Mean);
+        var mean = new AloneRow(NameMean(defaultMeanLabel), Mean);
         if (!HasMany)
             return [.. ByHospital.Select(one => new AloneRow($"{one.Hospital} alone", one)), mean];
         var ranked = ByHospital.Where(one => one.Main is not (null or double.NaN)).OrderBy(Rate).ToList();
@@ -98,11 +100,11 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
 
     private static double? Rate(ComparedMetrics model) => model.List()[0].IsHigherBetter ? model.Main : -model.Main;
 
-    private string NameMean(string meanOfFew)
+    private string NameMean(string defaultMeanLabel)
     {
         if (LeftOut > 0)
             return $"Mean of {ByHospital.Length - LeftOut:#,0} of {ByHospital.Length:#,0} hospitals alone";
-        return HasMany ? $"Mean of {ByHospital.Length:#,0} hospitals alone" : meanOfFew;
+        return HasMany ? $"Mean of {ByHospital.Length:#,0} hospitals alone" : defaultMeanLabel;
     }
 }
 

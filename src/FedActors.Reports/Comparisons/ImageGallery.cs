@@ -5,10 +5,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports.Comparisons;
 
-/// <summary>
-/// Images that show where a model can be trusted: its surest right answers, its surest wrong ones, and its least sure
-/// ones. Only a simulation, or the hospital that owns the images, may show them.
-/// </summary>
+/// <summary>Example images for a classifier: its most confident correct predictions, its most confident errors, and its
+/// least confident predictions. Only a simulation, or the hospital that owns the images, may show them.</summary>
 public sealed class ImageGallery
 {
     private const int Max = 4;
@@ -19,29 +17,31 @@ public sealed class ImageGallery
     private readonly (string Title, int[] Rows)[] _groups = [];
     private readonly Dictionary<int, Figure> _images = [];
 
-    /// <param name="answers">For yes and no, or for classes. Other outcomes get no gallery.</param>
+    /// <param name="predictions">Binary or multiclass predictions. Other outcomes get no gallery.</param>
     /// <param name="classes">Their names; empty for yes and no.</param>
     /// <param name="threshold">For yes and no: the probability from which a case counts as positive.</param>
-    public ImageGallery(Predictions answers, ImmutableArray<string> classes, double threshold)
+    public ImageGallery(Predictions predictions, ImmutableArray<string> classes, double threshold)
     {
-        _answers = answers;
+        _answers = predictions;
         _classes = classes;
         _threshold = threshold;
-        if (answers.Truth.Kind is not (OutcomeKind.Binary or OutcomeKind.Class))
+        if (predictions.Truth.Kind is not (OutcomeKind.Binary or OutcomeKind.Class))
             return;
-        var byUncertainty = Enumerable.Range(0, answers.Truth.Rows).OrderBy(row => AnswerOf(row).Sureness).ToList();
-        var isRight = byUncertainty.Skip(Max).Reverse()
-            .ToLookup(row => AnswerOf(row).Class == answers.Truth.Labels[row]);
+        var byUncertainty = Enumerable.Range(0, predictions.Truth.Rows).OrderBy(row => AnswerOf(row).Confidence)
+            .ToList();
+        var byCorrectness = byUncertainty.Skip(Max).Reverse()
+            .ToLookup(row => AnswerOf(row).Class == predictions.Truth.Labels[row]);
         _groups =
         [
-            ("The surest right answers", Surest(isRight[true])), ("The surest wrong answers", Surest(isRight[false])),
+            ("The surest right answers", PickMostConfident(byCorrectness[true])),
+            ("The surest wrong answers", PickMostConfident(byCorrectness[false])),
             ("The least sure answers", [.. byUncertainty.Take(Max)]),
         ];
 
         // Takes rows from each predicted class in turn.
-        int[] Surest(IEnumerable<int> rows) =>
+        int[] PickMostConfident(IEnumerable<int> rows) =>
         [
-            .. rows.GroupBy(row => AnswerOf(row).Class).SelectMany(same => same.Take(Max).Index())
+            .. rows.GroupBy(row => AnswerOf(row).Class).SelectMany(sameClass => sameClass.Take(Max).Index())
                 .OrderBy(one => one.Index).Select(one => one.Item).Take(Max)
                 .OrderByDescending(row => AnswerOf(row).Class),
         ];
@@ -61,25 +61,26 @@ public sealed class ImageGallery
     /// <summary>Takes the image of one of <see cref="Rows"/>. A file that no browser can show is left out.</summary>
     public void Add(int row, string name, byte[] image)
     {
-        var (said, probability, _) = AnswerOf(row);
+        var (predictedClass, probability, _) = AnswerOf(row);
         var truth = (int)_answers.Truth.Labels[row];
         var caption = _classes.IsEmpty
             ? $"Model: {ResultText.Percent(probability)}. Truth: {(truth == 1 ? "yes" : "no")}."
-            : $"Model: {_classes[said]}, {ResultText.Percent(probability)}. Truth: {_classes[truth]}.";
+            : $"Model: {_classes[predictedClass]}, {ResultText.Percent(probability)}. Truth: {_classes[truth]}.";
         if (SourceOf(image) is { Length: > 0 } source)
             _images[row] = new Figure(name, caption, source);
     }
 
-    private (int Class, double Probability, double Sureness) AnswerOf(int row)
+    private (int Class, double Probability, double Confidence) AnswerOf(int row)
     {
-        var answers = _answers.Answers.Span;
+        var predictions = _answers.Answers.Span;
         if (_classes.IsEmpty)
-            return (answers[row] >= _threshold ? 1 : 0, answers[row], Math.Abs(answers[row] - _threshold));
-        var said = _answers.FindMostProbable(row);
-        return (said, answers[row * _classes.Length + said], answers[row * _classes.Length + said]);
+            return (predictions[row] >= _threshold ? 1 : 0, predictions[row], Math.Abs(predictions[row] - _threshold));
+        var predictedClass = _answers.FindMostProbable(row);
+        return (predictedClass, predictions[row * _classes.Length + predictedClass],
+            predictions[row * _classes.Length + predictedClass]);
     }
 
-    // The file as text for a page. Empty if no browser can show it.
+    // Returns a data URI for a JPEG or PNG file, which are recognised by their signatures. Empty for other formats.
     private static string SourceOf(byte[] file)
     {
         if (file is [0xff, 0xd8, ..])

@@ -51,7 +51,7 @@ public sealed record RunSummary(
 {
     public const string CurrentSchema = "fedactors.summary/2";
 
-    /// <summary>Stands for the reason in a run without a comparison.</summary>
+    /// <summary>The failure reason of the baseline models in a run that requested no comparison.</summary>
     public const string NotAsked = "Only the federated model was trained.";
 
     [JsonPropertyOrder(-1)]
@@ -63,7 +63,7 @@ public sealed record RunSummary(
     /// compared. Else null.</summary>
     public double? Threshold { get; init; }
 
-    /// <summary>For a binary outcome: what the federated model finds at the specificity that the job asks for. Else
+    /// <summary>For a binary outcome: the federated model's sensitivity at the job's target specificity. Else
     /// null.</summary>
     public SensitivityAt? AtSpecificity { get; init; }
 
@@ -82,7 +82,7 @@ public sealed record RunSummary(
     /// <summary>A hash of the test patients and of the settings that only the evaluation uses.</summary>
     public string TestSha256 { get; init; } = "";
 
-    /// <summary>The test at each hospital of models that were trained without it; null if nobody asked.</summary>
+    /// <summary>The leave-one-hospital-out evaluation; null if it was not requested.</summary>
     public IReadOnlyList<UnseenHospital>? Unseen { get; init; }
 
     /// <summary>The model that the hospitals would train together without differential privacy. Null unless the job has
@@ -90,11 +90,11 @@ public sealed record RunSummary(
     public ComparedMetrics? WithoutNoise { get; init; }
 
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
-    public string HeldOutText(CaseNouns words) => Patients.HeldOut switch
+    public string HeldOutText(CaseNouns nouns) => Patients.HeldOut switch
     {
         0 => $"{Test.N:#,0} training records",
-        var patients when patients == Test.N => $"{Test.N:#,0} held-out {words.Case}",
-        var patients => $"{Test.N:#,0} records of {patients:#,0} held-out {words.Case}",
+        var patients when patients == Test.N => $"{Test.N:#,0} held-out {nouns.Case}",
+        var patients => $"{Test.N:#,0} records of {patients:#,0} held-out {nouns.Case}",
     };
 
     /// <summary>Whether the run also trained other models than the federated one.</summary>
@@ -127,9 +127,9 @@ public sealed record RunSummary(
         foreach (var reason in models.Where(one => one.Failed is not null).GroupBy(one => one.Failed))
         {
             var names = reason.Select(one => one.Model).ToArray();
-            var who = names.Length <= 5 ? string.Join(", ", names)
+            var modelList = names.Length <= 5 ? string.Join(", ", names)
                 : $"{string.Join(", ", names[..4])} and {names.Length - 4:#,0} more";
-            yield return $"No figures for {who}: {reason.Key}";
+            yield return $"No figures for {modelList}: {reason.Key}";
         }
     }
 }
@@ -174,7 +174,7 @@ public sealed record PrivacySummary(
     /// hospital adds all the noise itself.</summary>
     public int Shares { get; init; } = 1;
 
-    /// <summary>What people must read beside epsilon, because it leaves out an earlier job; else empty.</summary>
+    /// <summary>A warning to show beside epsilon if it excludes the cost of an earlier job; else empty.</summary>
     public string Caveat { get; init; } = "";
 
     /// <summary>The difference between the two data sets that the bound compares.</summary>
@@ -232,7 +232,7 @@ public sealed record HeldOutSummary(int N, int Positives)
 {
     /// <summary>The numbers of positive and other cases, in brackets; empty unless cases are positive or
     /// negative.</summary>
-    public string Shares(OutcomeKind outcome, CaseNouns words) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
-        ? $" ({Positives:#,0} {words.Plural}, {N - Positives:#,0} others)"
+    public string Shares(OutcomeKind outcome, CaseNouns nouns) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
+        ? $" ({Positives:#,0} {nouns.Plural}, {N - Positives:#,0} others)"
         : "";
 }

@@ -6,9 +6,10 @@ using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Manuscripts;
 
-/// <summary>Tells a study's history to a journal's editor.</summary>
-/// <param name="chapters">The planned jobs of the newest version.</param>
-internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> chapters)
+/// <summary>Writes the section of a study's report that tells a journal's editor which analyses were prespecified,
+/// amended or exploratory.</summary>
+/// <param name="reportedJobs">The planned jobs of the newest version.</param>
+internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> reportedJobs)
 {
     public const string Heading = "History of the study";
 
@@ -18,7 +19,7 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
         + "A job that takes its model from another job is marked no better than that one. A run "
         + "on corrected data keeps its mark. The date of a result is the day on which its job began to read patients.";
 
-    private List<BegunJob> Others => [.. history.Begun.ExceptBy(chapters.Select(one => one.Run), job => job.Name)];
+    private List<BegunJob> Others => [.. history.Begun.ExceptBy(reportedJobs.Select(one => one.Run), job => job.Name)];
 
     public PageSection Tell() => new(Heading,
     [
@@ -26,11 +27,11 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
         "The researchers or the hospitals have signed these facts. The supplement says which, and defines the marks.",
     ]);
 
-    /// <summary>What the marks mean, and who has signed what.</summary>
+    /// <summary>Defines the prespecification statuses, and says who has signed which record.</summary>
     public PageSection Explain()
     {
-        var days = history.Timelines.GroupBy(timeline => timeline.Value.Today, diary => diary.Key)
-            .Select(same => $" {ResultText.Enumerate(same)} signed on {Write(same.Key)}.");
+        var days = history.Timelines.GroupBy(timeline => timeline.Value.Today, entry => entry.Key)
+            .Select(group => $" {ResultText.Enumerate(group)} signed on {Write(group.Key)}.");
         var newest = history.Versions[^1];
         return new PageSection("What the history rests on",
         [
@@ -46,28 +47,28 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
         ]);
     }
 
-    /// <summary>The mark of a planned job, with its date.</summary>
-    public string Mark(Chapter chapter)
+    /// <summary>Describes a planned job's prespecification status, and when the job ran.</summary>
+    public string Mark(Chapter reportedJob)
     {
-        var status = history.Judge(chapter);
-        var mark = $"{status}";
+        var status = history.Judge(reportedJob);
+        var statusText = $"{status}";
         if (status == Prespecification.Amended)
         {
-            var version = history.ListWithSources(chapter.Job).Max(history.FindLastChange);
-            mark += $" in version {version}, {PlaceAmongJobs(version)}";
+            var version = history.ListWithSources(reportedJob.Job).Max(history.FindLastChange);
+            statusText += $" in version {version}, {PlaceAmongJobs(version)}";
         }
-        if (history.RanUnplanned(chapter))
-            mark += ", because it ran before the study planned it";
-        else if (history.FindUnplannedSource(chapter.Job) is { } source)
-            mark += $", because its model comes from {Quote(source)}, which the study has not planned";
-        if (history.Begun.FirstOrDefault(job => job.Name == chapter.Run) is not { } begun)
-            return $"{mark}; no hospital has signed that it ran.";
-        var data = history.ListCorrected(chapter.Run) is [_, ..] corrected
+        if (history.RanUnplanned(reportedJob))
+            statusText += ", because it ran before the study planned it";
+        else if (history.FindUnplannedSource(reportedJob.Job) is { } source)
+            statusText += $", because its model comes from {Quote(source)}, which the study has not planned";
+        if (history.Begun.FirstOrDefault(job => job.Name == reportedJob.Run) is not { } startedJob)
+            return $"{statusText}; no hospital has signed that it ran.";
+        var data = history.ListCorrected(reportedJob.Run) is [_, ..] corrected
             ? $", on the corrected data of {ResultText.Enumerate(corrected)}"
             : "";
-        var earlier = Others.Count(job => JobRun.Parse(Shorten(job.Name)).Job == chapter.Job);
+        var earlier = Others.Count(job => JobRun.Parse(Shorten(job.Name)).Job == reportedJob.Job);
         var runs = earlier == 0 ? "" : $" It replaces {ResultText.Plural(earlier, "earlier run")}.";
-        return $"{mark}; run on {Write(begun.Day)}{data}.{runs}";
+        return $"{statusText}; run on {Write(startedJob.Day)}{data}.{runs}";
     }
 
     /// <summary>The jobs that have read patients, and are not in the report; null if there are none.</summary>
@@ -102,9 +103,10 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
 
     private IEnumerable<string> ListGaps()
     {
-        if (history.ListUnheard(chapters) is [_, ..] unheard)
+        if (history.ListUnheard(reportedJobs) is [_, ..] incompleteHospitals)
             yield return $"This history may be incomplete. The hub has passed on no present record of "
-                + $"{ResultText.Enumerate(unheard)}. Make the report again while all hospitals are connected.";
+                + $"{ResultText.Enumerate(incompleteHospitals)}. "
+                + "Make the report again while all hospitals are connected.";
         if (!history.HasAllVersions)
             yield return "The signed record does not show all versions of the study, so no result counts as "
                 + "prespecified. Make the report again. If this stays, tell the federation’s office.";
@@ -112,9 +114,10 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
 
     private string CountResults()
     {
-        var counts = chapters.CountBy(chapter => history.Judge(chapter)).OrderBy(count => count.Key)
+        var counts = reportedJobs.CountBy(reportedJob => history.Judge(reportedJob)).OrderBy(count => count.Key)
             .Select(count => $"{count.Value} {EnumText.Of(count.Key)}");
-        return $"This report has {ResultText.Plural(chapters.Count, "planned job")}: {ResultText.Enumerate(counts)}.";
+        return $"This report has {ResultText.Plural(reportedJobs.Count, "planned job")}: "
+            + $"{ResultText.Enumerate(counts)}.";
     }
 
     private string CountOthers()
@@ -126,10 +129,11 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
             : $"The supplement lists {ResultText.Plural(others.Count, "other job")} that read patients: "
                 + $"{ResultText.Plural(others.Count - planned, "exploring job")}, and "
                 + $"{ResultText.Plural(planned, "earlier run")} of planned jobs.";
-        var idle = history.Submitted.Except(history.Begun.Select(job => job.Name))
-            .Except(chapters.Select(chapter => chapter.Run)).Count();
-        if (idle > 0)
-            text += $" No hospital has signed the start of {ResultText.Plural(idle, "further submitted job")}.";
+        var unstartedJobs = history.Submitted.Except(history.Begun.Select(job => job.Name))
+            .Except(reportedJobs.Select(reportedJob => reportedJob.Run)).Count();
+        if (unstartedJobs > 0)
+            text += $" No hospital has signed the start of "
+                + $"{ResultText.Plural(unstartedJobs, "further submitted job")}.";
         return text;
     }
 
@@ -159,13 +163,14 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
 
     private List<string> ListChanges(StudyPlan before, StudyPlan after)
     {
-        var old = before.Jobs.Select(job => job.Terms.Name).ToList();
-        var now = after.Jobs.Select(job => job.Terms.Name).ToList();
+        var oldJobs = before.Jobs.Select(job => job.Terms.Name).ToList();
+        var newJobs = after.Jobs.Select(job => job.Terms.Name).ToList();
         List<string> changes =
         [
-            .. Say("added", now.Except(old).Select(Quote)),
-            .. Say("changed", now.Intersect(old).Where(job => !history.AsksTheSame(before, after, job)).Select(Quote)),
-            .. Say("removed", old.Except(now).Select(Quote)),
+            .. Say("added", newJobs.Except(oldJobs).Select(Quote)),
+            .. Say("changed",
+                newJobs.Intersect(oldJobs).Where(job => !history.AsksTheSame(before, after, job)).Select(Quote)),
+            .. Say("removed", oldJobs.Except(newJobs).Select(Quote)),
         ];
         if (changes.Count == 0)
             changes.Add("It changed no planned job.");
@@ -188,8 +193,8 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
                     + $"{snapshot.Number}), after {ResultText.Plural(before, "job")} had read them.");
             }
         }
-        if (history.ListUnheard(chapters) is [_, ..] unheard)
-            corrections.Add($"Whether {ResultText.Enumerate(unheard)} replaced any data is unknown.");
+        if (history.ListUnheard(reportedJobs) is [_, ..] incompleteHospitals)
+            corrections.Add($"Whether {ResultText.Enumerate(incompleteHospitals)} replaced any data is unknown.");
         return corrections.Count == 0
             ? "Corrected data: none. Each hospital’s record has only the snapshot of its first approval."
             : $"Corrected data: {string.Join(' ', corrections)}";

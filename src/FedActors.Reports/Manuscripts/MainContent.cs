@@ -27,7 +27,7 @@ internal sealed class MainContent
         _repeated = table.Name;
         string[] notes =
         [
-            // The table of a trained model tells of other patients than those who have trained it.
+            // A trained model's table describes the evaluation patients, so the count of training patients is omitted.
             result.Model is null ? Headline.CountPatients(result) : "",
             result.Formula is null ? "" : $"Model: {result.Formula}.", table.Note,
         ];
@@ -41,13 +41,15 @@ internal sealed class MainContent
     public IEnumerable<Figure> Figures =>
         Papers.Figures.List(_result).Where(figure => figure is not Forest { Rows.Length: 1 });
 
-    /// <summary>Of the plots by hospital, the report has only that of the exposure.</summary>
+    /// <summary>Whether a figure belongs in the main text. Among the per-hospital forest plots, only the exposure's
+    /// plot does.</summary>
     public bool IsMain(Figure figure) =>
         figure is not Forest { Term: { } term } || term == _result.FindRole(ResultRoles.Lead);
 
     public IEnumerable<TextTable> ListDetails() => _all.Where(table => table.Name != _repeated);
 
-    /// <summary>The main figure, without its last full stop. Null if the table has no single such figure.</summary>
+    /// <summary>Returns the headline estimate without a final full stop, or null if the table has no single main
+    /// estimate.</summary>
     public string? Summarise()
     {
         if (SubgroupRow.Table.IsIn(_result) || Headline.Write(_result) is not { } headline)
@@ -55,7 +57,7 @@ internal sealed class MainContent
         return AddPopulation(headline.TrimEnd('.'));
     }
 
-    // Otherwise the figure of a subset would read like that of all patients.
+    // Names the population, so that a subset's estimate is not mistaken for that of all patients.
     private string AddPopulation(string text) =>
         Headline.NamePopulation(_result) is { Length: > 0 } population ? $"{text}. {population.TrimEnd('.')}" : text;
 
@@ -64,8 +66,8 @@ internal sealed class MainContent
         if (_result.Description is not null && _result.Model is null && PatientsRow.Table.IsIn(_result))
             return DescriptionTable.WriteBrief(_result);
         var effects = new ResultEffects(_result);
-        if ((effects.TabulateSubgroups() ?? OutcomeTable.Write(_result) ?? TabulateHospitals()) is { } special)
-            return special;
+        if ((effects.TabulateSubgroups() ?? OutcomeTable.Write(_result) ?? TabulateHospitals()) is { } specialTable)
+            return specialTable;
         return _all.FirstOrDefault() switch
         {
             { Name: PaperTables.Estimates } when _result.ListSlopes().Any() => TabulateSlopes(),
@@ -78,17 +80,17 @@ internal sealed class MainContent
     private TextTable TabulateSlopes()
     {
         var table = PaperTables.WriteEstimates(_result with { Terms = [.. _result.ListSlopes()] });
-        var isWhole = table.Rows.Length == _result.Terms.Length;
+        var hasAllTerms = table.Rows.Length == _result.Terms.Length;
         var measure = ResultText.Capital(_result.Ratio ?? "coefficient") + (table.Rows.Length > 1 ? "s" : "");
         var outcome = _result.FindRole(ResultRoles.Outcome);
         return table with
         {
-            Name = isWhole ? table.Name : "slopes",
+            Name = hasAllTerms ? table.Name : "slopes",
             Title = $"{measure} for {outcome}{PaperTables.NameMethod(_result)}",
         };
     }
 
-    // With one term, the question of the job is that term at each hospital.
+    // For a model with a single term, the main table shows that term's estimate at each hospital.
     private TextTable? TabulateHospitals()
     {
         if (_result.ListSlopes().ToList() is not [var term] || !HospitalEstimateRow.Table.IsIn(_result))

@@ -8,19 +8,20 @@ namespace FedActors.Reports.Manuscripts;
 internal static class PatientFlowTable
 {
     /// <summary>Null if no job has counted its patients.</summary>
-    public static TextTable? Write(List<NumberedChapter> chapters)
+    public static TextTable? Write(List<NumberedChapter> reportedJobs)
     {
-        var counted = chapters.FindAll(chapter => chapter.Result.Patients is not null);
+        var counted = reportedJobs.FindAll(reportedJob => reportedJob.Result.Patients is not null);
         if (counted.Count == 0)
             return null;
         var rows = new List<string[]>();
-        var flows = counted.GroupBy(chapter => string.Join('\n', ListSteps(chapter.Result).SelectMany(row => row)));
+        var flows =
+            counted.GroupBy(reportedJob => string.Join('\n', ListSteps(reportedJob.Result).SelectMany(row => row)));
         foreach (var same in flows)
         {
             rows.Add([NumberedChapter.Name(same), ""]);
             rows.AddRange(ListSteps(same.First().Result));
         }
-        var rounding = counted.Select(chapter => chapter.Result.ExplainCounts()).Except([""]);
+        var rounding = counted.Select(reportedJob => reportedJob.Result.ExplainCounts()).Except([""]);
         var note = string.Join(' ', rounding.Append("A patient of several hospitals counts at each of them."));
         if (rows.Exists(row => row.Contains(ResultText.None)))
             note = $"A dash stands for an unknown count. {note}";

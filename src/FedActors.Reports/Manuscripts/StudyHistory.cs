@@ -5,7 +5,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Reports.Manuscripts;
 
-/// <summary>Whether a question was asked before the study's first result.</summary>
+/// <summary>Whether a job was specified before the study's first result.</summary>
 public enum Prespecification
 {
     /// <summary>Version 1 plans the job, and no amendment has changed its settings or its hospitals.</summary>
@@ -14,39 +14,42 @@ public enum Prespecification
     /// <summary>An amendment has added the job, or changed its settings or its hospitals.</summary>
     Amended,
 
-    /// <summary>The job was not planned when it ran. An officer's approval by name does not change that.</summary>
+    /// <summary>The job is exploratory: it was not planned when it ran, even if a data officer approved it
+    /// individually.</summary>
     Exploring,
 
-    /// <summary>The signed record has a gap, so it shows none of the above.</summary>
+    /// <summary>A signed version or all timelines are missing, so the status cannot be determined.</summary>
     Unconfirmed,
 }
 
-/// <summary>A study's past, as its researchers and hospitals have signed it. It holds nothing that only the hub says.
-/// </summary>
+/// <summary>The history of a study, built only from records that researchers and hospitals have signed. It contains no
+/// unverified statements of the hub.</summary>
 /// <param name="versions">Oldest first.</param>
-/// <param name="timelines">The hub can withhold each of them, or bring an older one.</param>
-/// <param name="identify">Gives two planned jobs the same digest if they ask the same.</param>
+/// <param name="timelines">Each hospital's signed timeline. The hub may withhold a timeline, or deliver an outdated
+/// copy.</param>
+/// <param name="hashSettings">Hashes a planned job, so that jobs with equivalent settings get the same digest.</param>
 public sealed class StudyHistory(
     ImmutableArray<SignedStudy> versions, IReadOnlyDictionary<HospitalId, StudyTimeline> timelines,
-    Func<CompiledJob, StudyPlan, Digest> identify)
+    Func<CompiledJob, StudyPlan, Digest> hashSettings)
 {
     public ImmutableArray<SignedStudy> Versions => versions;
 
     public StudyPlan Plan => versions[^1].Plan;
 
-    /// <summary>By the hospitals' names.</summary>
+    /// <summary>The timelines, sorted by hospital name.</summary>
     public IEnumerable<KeyValuePair<HospitalId, StudyTimeline>> Timelines =>
         timelines.OrderBy(timeline => timeline.Key);
 
     /// <summary>The jobs that researchers have signed, as STUDY.JOB. Not all of them have begun.</summary>
     public ImmutableArray<string> Submitted { get; init; } = [];
 
-    /// <summary>Each job that has read patients, oldest first. No single hospital can make a job look planned, or move
-    /// its day far.</summary>
+    /// <summary>The jobs that have read patient data, oldest first. The timelines are reconciled: a job counts as
+    /// planned only if all its entries agree, and its date is the median of their dates.</summary>
     public ImmutableArray<BegunJob> Begun { get; } =
     [
-        .. timelines.OrderBy(timeline => timeline.Key).SelectMany(diary => diary.Value.Jobs.DistinctBy(job => job.Name))
-            .GroupBy(job => job.Name, (_, same) => Reconcile([.. same]))
+        .. timelines.OrderBy(timeline => timeline.Key)
+        .SelectMany(timeline => timeline.Value.Jobs.DistinctBy(job => job.Name))
+            .GroupBy(job => job.Name, (_, entries) => Reconcile([.. entries]))
             .OrderBy(job => job.Version).ThenBy(job => job.Day),
     ];
 
@@ -56,13 +59,14 @@ public sealed class StudyHistory(
     {
         get
         {
-            var received = timelines.Values.SelectMany(timeline => timeline.Versions).Select(version => version.Hash);
-            var lacksOne = received.Except(versions.Select(version => version.Hash)).Any();
-            return timelines.Count > 0 && !lacksOne && Plan.Version == versions.Length;
+            var receipts = timelines.Values.SelectMany(timeline => timeline.Versions).Select(version => version.Hash);
+            var isVersionMissing = receipts.Except(versions.Select(version => version.Hash)).Any();
+            return timelines.Count > 0 && !isVersionMissing && Plan.Version == versions.Length;
         }
     }
 
-    /// <summary>A job stands no better than the job whose model it takes.</summary>
+    /// <summary>Returns the weakest prespecification status among the job and the jobs that it warm-starts
+    /// from.</summary>
     /// <param name="job">The name of a planned job.</param>
     public Prespecification Judge(string job)
     {
@@ -73,20 +77,19 @@ public sealed class StudyHistory(
         return ListWithSources(job).Max(FindLastChange) == 1 ? Prespecification.Prespecified : Prespecification.Amended;
     }
 
-    /// <summary>As <see cref="Judge(string)"/>. But a run that was planned only after it had begun stays exploring.
-    /// </summary>
-    public Prespecification Judge(Chapter chapter) =>
-        HasAllVersions && RanUnplanned(chapter) ? Prespecification.Exploring : Judge(chapter.Job);
+    /// <summary>Like <see cref="Judge(string)"/>, but a run that started before it was planned counts as
+    /// exploratory.</summary>
+    public Prespecification Judge(Chapter reportedJob) =>
+        HasAllVersions && RanUnplanned(reportedJob) ? Prespecification.Exploring : Judge(reportedJob.Job);
 
     /// <summary>Whether the reported run began before the study planned it.</summary>
-    public bool RanUnplanned(Chapter chapter) => Begun.Any(job => job.Name == chapter.Run && !job.IsPlanned);
+    public bool RanUnplanned(Chapter reportedJob) => Begun.Any(job => job.Name == reportedJob.Run && !job.IsPlanned);
 
-    /// <summary>The job that a planned one takes its model from, if the study has not planned that one; else null.
-    /// </summary>
+    /// <summary>Returns the first job in the warm-start chain that the study has not planned, or null.</summary>
     public string? FindUnplannedSource(string job) =>
         ListWithSources(job).Skip(1).FirstOrDefault(source => FindJob(Plan, source) is null);
 
-    /// <summary>A planned job, the job whose model it takes, that job's source, and so on.</summary>
+    /// <summary>Returns the job, the job that it warm-starts from, the source of that job, and so on.</summary>
     public List<string> ListWithSources(string job)
     {
         List<string> chain = [job];
@@ -95,7 +98,7 @@ public sealed class StudyHistory(
         return chain;
     }
 
-    /// <summary>The number of the version since which a planned job has asked what it asks now.</summary>
+    /// <summary>Returns the study version that added the job, or last changed its settings or hospitals.</summary>
     public int FindLastChange(string job)
     {
         var index = versions.Length - 1;
@@ -107,20 +110,21 @@ public sealed class StudyHistory(
     /// <summary>Whether both versions plan this job with the same settings.</summary>
     public bool AsksTheSame(StudyPlan before, StudyPlan after, string job)
     {
-        if (FindJob(before, job) is not { } old || FindJob(after, job) is not { } now)
+        if (FindJob(before, job) is not { } oldJob || FindJob(after, job) is not { } newJob)
             return false;
-        return old.Hash == now.Hash || identify(old, before) == identify(now, after);
+        return oldJob.Hash == newJob.Hash || hashSettings(oldJob, before) == hashSettings(newJob, after);
     }
 
     /// <summary>The jobs that had read patients before a hospital knew this version.</summary>
     public int CountJobsBefore(int version) => Begun.Count(job => job.Version < version);
 
-    /// <summary>The day on which a version has reached the hospitals; null if none has signed one.</summary>
+    /// <summary>Returns the median date on which the hospitals received a version, or null if no timeline lists
+    /// it.</summary>
     public DateOnly? FindDay(SignedStudy version)
     {
         var days =
             timelines.Values.SelectMany(timeline => timeline.Versions.Where(one => one.Hash == version.Hash).Take(1))
-            .Select(received => received.Day).ToList();
+            .Select(receipt => receipt.Day).ToList();
         return days.Count == 0 ? null : FindMedian(days);
     }
 
@@ -129,17 +133,19 @@ public sealed class StudyHistory(
     public List<HospitalId> ListCorrected(string run) =>
     [
         .. Timelines.Where(timeline => timeline.Value.Jobs.Any(job => job.Name == run && job.Snapshot > 1))
-            .Select(diary => diary.Key),
+            .Select(timeline => timeline.Key),
     ];
 
-    /// <summary>The hospitals without a timeline, and those whose timeline lacks a result that names them.</summary>
-    public List<HospitalId> ListUnheard(IEnumerable<Chapter> chapters)
+    /// <summary>Returns the hospitals that have no timeline, or whose timeline omits a job whose result lists them as a
+    /// participant.</summary>
+    public List<HospitalId> ListUnheard(IEnumerable<Chapter> reportedJobs)
     {
-        var done = chapters.Where(chapter => chapter.Result is not null).ToList();
-        return [.. Plan.Hospitals.Where(hospital => !IsHeard(hospital))];
+        var completedJobs = reportedJobs.Where(reportedJob => reportedJob.Result is not null).ToList();
+        return [.. Plan.Hospitals.Where(hospital => !HasCompleteTimeline(hospital))];
 
-        bool IsHeard(HospitalId hospital) => timelines.TryGetValue(hospital, out var timeline)
-            && done.TrueForAll(one => timeline.HasBegun(one.Run) || !one.Result!.Hospitals.Contains($"{hospital}"));
+        bool HasCompleteTimeline(HospitalId hospital) => timelines.TryGetValue(hospital, out var timeline)
+            && completedJobs.TrueForAll(
+                one => timeline.HasBegun(one.Run) || !one.Result!.Hospitals.Contains($"{hospital}"));
     }
 
     private static DateOnly FindMedian(List<DateOnly> days) => days.Order().ElementAt(days.Count / 2);
@@ -153,7 +159,7 @@ public sealed class StudyHistory(
     private static CompiledJob? FindJob(StudyPlan plan, string name) =>
         plan.Jobs.FirstOrDefault(job => job.Terms.Name == name);
 
-    // Other hospitals are other patients.
+    // A change of hospitals changes the study population, so it counts as a change of the job.
     private bool Keeps(StudyPlan before, StudyPlan after, string job) =>
         before.Hospitals.SequenceEqual(after.Hospitals) && AsksTheSame(before, after, job);
 }

@@ -19,7 +19,7 @@ public sealed record PaperSection(string Job, string Title)
 
     public ImmutableArray<string> Paragraphs { get; init; } = [];
 
-    /// <summary>What a reader must know before she quotes a figure.</summary>
+    /// <summary>Warnings that a reader needs before quoting an estimate.</summary>
     public ImmutableArray<string> Cautions { get; init; } = [];
 
     /// <summary>Their titles begin with their numbers.</summary>
@@ -42,33 +42,33 @@ public sealed class StudyPaper
     private readonly Numbering _main = new(""), _supplement = new("S");
 
     /// <param name="history">Null for a simulation.</param>
-    public StudyPaper(StudyPlan plan, IReadOnlyList<Chapter> chapters, StudyHistory? history)
+    public StudyPaper(StudyPlan plan, IReadOnlyList<Chapter> reportedJobs, StudyHistory? history)
     {
         Title = plan.Title.Length > 0 ? plan.Title : plan.Name;
         Purpose = plan.Purpose;
         About = new PageSection("About this report", DescribeReport(plan));
-        var told = history is null ? null : new HistoryText(history, chapters);
-        History = told?.Tell() ?? new PageSection(HistoryText.Heading,
+        var historyText = history is null ? null : new HistoryText(history, reportedJobs);
+        History = historyText?.Tell() ?? new PageSection(HistoryText.Heading,
             [
                 "This is a simulation: all hospitals ran on one computer. It has no signed record, so no result counts "
                     + "as prespecified, amended or exploring.",
             ]);
-        Evidence = told?.Explain();
-        OtherJobs = told?.TabulateOthers() is { } others ? _supplement.Number(others) : null;
+        Evidence = historyText?.Explain();
+        OtherJobs = historyText?.TabulateOthers() is { } others ? _supplement.Number(others) : null;
 
-        var done = new List<NumberedChapter>();
-        foreach (var chapter in chapters)
+        var completedJobs = new List<NumberedChapter>();
+        foreach (var reportedJob in reportedJobs)
         {
-            var mark = told?.Mark(chapter) ?? "";
-            if (chapter.Result is null)
+            var statusText = historyText?.Mark(reportedJob) ?? "";
+            if (reportedJob.Result is null)
             {
-                AddFailure(chapter, mark);
+                AddFailure(reportedJob, statusText);
                 continue;
             }
-            AddResult(chapter, chapter.Result, mark, NameTestedModel(done, chapter.Result));
-            done.Add(new NumberedChapter(_main.Tables, chapter));
+            AddResult(reportedJob, reportedJob.Result, statusText, NameTestedModel(completedJobs, reportedJob.Result));
+            completedJobs.Add(new NumberedChapter(_main.Tables, reportedJob));
         }
-        Flow = PatientFlowTable.Write(done);
+        Flow = PatientFlowTable.Write(completedJobs);
     }
 
     public string Title { get; }
@@ -109,28 +109,30 @@ public sealed class StudyPaper
         return string.Join(' ', parts);
     }
 
-    // Null unless the job tests the model of an earlier chapter.
-    private static string? NameTestedModel(List<NumberedChapter> earlier, JobResult test)
+    // Returns null unless the job evaluates the model of an earlier job in the report.
+    private static string? NameTestedModel(List<NumberedChapter> earlierJobs, JobResult evaluation)
     {
-        if (test.TestedModel is not { } model || earlier.Find(one => one.Result.ModelSha256 == model) is not { } source)
+        if (evaluation.TestedModel is not { } model
+            || earlierJobs.Find(one => one.Result.ModelSha256 == model) is not { } source)
             return null;
-        return $"This job tests the model of Table {source.Table}. {ExternalValidationCheck.Judge(source.Result, test)}";
+        return $"This job tests the model of Table {source.Table}. "
+            + ExternalValidationCheck.Judge(source.Result, evaluation);
     }
 
-    private void AddFailure(Chapter chapter, string mark)
+    private void AddFailure(Chapter reportedJob, string statusText)
     {
-        var section = new PaperSection(chapter.Job, $"The job {chapter.Job}");
+        var section = new PaperSection(reportedJob.Job, $"The job {reportedJob.Job}");
         Results = Results.Add(section with
         {
-            Mark = mark,
-            Cautions = [$"The planned job “{chapter.Job}” has no result. The supplement says why."],
+            Mark = statusText,
+            Cautions = [$"The planned job “{reportedJob.Job}” has no result. The supplement says why."],
         });
-        Supplement = Supplement.Add(section with { Cautions = [$"{chapter.Fault}"] });
+        Supplement = Supplement.Add(section with { Cautions = [$"{reportedJob.Fault}"] });
     }
 
-    private void AddResult(Chapter chapter, JobResult result, string mark, string? introduction)
+    private void AddResult(Chapter reportedJob, JobResult result, string statusText, string? introduction)
     {
-        var job = chapter.Job;
+        var job = reportedJob.Job;
         var content = new MainContent(result);
         var main = _main.Number(content.Table);
         var figures = content.Figures.ToLookup(content.IsMain);
@@ -139,10 +141,10 @@ public sealed class StudyPaper
             [introduction, content.Summarise() is { } summary ? $"{summary} (Table {_main.Tables})." : null];
         Results = Results.Add(section with
         {
-            Mark = mark,
+            Mark = statusText,
             Paragraphs = [.. paragraphs.OfType<string>()],
             Cautions = [.. result.Warnings.Select(warning => $"Warning {warning}")],
-            Methods = DescribeMethods(result, chapter.ShowsHospitals),
+            Methods = DescribeMethods(result, reportedJob.ShowsHospitals),
             Tables = [main],
             Figures = [.. figures[true].Select(_main.Number)],
         });

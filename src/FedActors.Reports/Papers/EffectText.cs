@@ -35,7 +35,8 @@ internal static class EffectText
             effect.Estimate ?? double.NaN, interval, value => ResultText.Estimate(factor * value, width), opening);
     }
 
-    /// <summary>From a logarithm. Fieller's interval can lack an end.</summary>
+    /// <summary>Formats a log ratio as a ratio. A Fieller interval can be unbounded, which is shown as 0 or
+    /// infinity.</summary>
     public static string WriteRatio(JobResult.Term effect)
     {
         if (effect.P is null)
@@ -43,7 +44,8 @@ internal static class EffectText
         var width = effect.High - effect.Low ?? 1;
         return $"{Write(effect.Estimate, ResultText.None)} ({Write(effect.Low, "0")} to {Write(effect.High, "∞")})";
 
-        string Write(double? log, string none) => log is { } known ? WriteRatio(Math.Exp(known), width) : none;
+        string Write(double? log, string fallback) =>
+            log is { } logRatio ? WriteRatio(Math.Exp(logRatio), width) : fallback;
     }
 
     /// <summary>The number needed to treat, rounded up. If the difference can be 0, its interval passes through
@@ -53,11 +55,11 @@ internal static class EffectText
         if (difference is not { Estimate: { } value and not 0, Low: { } low, High: { } high })
             return ResultText.None;
         var (near, far) = value > 0 ? (high, low) : (low, high);
-        var other = far * value > 0 ? Invert(far) : $"∞ to {Invert(far)} for one {NameSide(far)}";
-        return $"{Invert(value)} for one event {NameSide(value)} ({Invert(near)} to {other})";
+        var farBound = far * value > 0 ? Invert(far) : $"∞ to {Invert(far)} for one {GetDirection(far)}";
+        return $"{Invert(value)} for one event {GetDirection(value)} ({Invert(near)} to {farBound})";
 
         static string Invert(double risk) => ResultText.Count(Math.Ceiling(1 / Math.Abs(risk) - 1e-9));
-        static string NameSide(double risk) => risk > 0 ? "more" : "fewer";
+        static string GetDirection(double risk) => risk > 0 ? "more" : "fewer";
     }
 
     /// <summary>The footnote of a table with a dash, and a space after it; empty if the table has no dash.</summary>
@@ -72,15 +74,15 @@ internal static class EffectText
             : "A dash: the figure cannot be estimated. ";
     }
 
-    // Three digits, or two decimals below 1. A narrow interval, as for one year or one mmHg, needs more.
+    // Uses three significant digits, or two below 1. A narrow interval, as for one year or one mmHg, gets more.
     private static string WriteRatio(double ratio, double width)
     {
         if (ratio is not (> 1e-4 and < 1e4))
             return ResultText.Short(ratio);
-        var defaultValue = ratio < 0.1
+        var defaultDecimals = ratio < 0.1
             ? 1 - Math.Floor(Math.Log10(ratio))
             : 2 - Math.Max(0, Math.Floor(Math.Log10(ratio)));
-        var needed = width > 1e-9 ? Math.Ceiling(-Math.Log10(ratio * width / 4)) : 0;
-        return ResultText.Fixed(ratio, (int)Math.Max(0, Math.Max(defaultValue, needed)));
+        var neededDecimals = width > 1e-9 ? Math.Ceiling(-Math.Log10(ratio * width / 4)) : 0;
+        return ResultText.Fixed(ratio, (int)Math.Max(0, Math.Max(defaultDecimals, neededDecimals)));
     }
 }

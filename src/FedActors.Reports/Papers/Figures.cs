@@ -12,7 +12,7 @@ public static class Figures
 {
     private const int MaxForests = 20, MaxRows = 60, MaxBands = 3;
 
-    // They have no common divisor, so 24 groups get different lines.
+    // These counts are coprime, so 24 groups get distinct combinations of colour and dash pattern.
     private const int Styles = 8, Dashes = 3;
 
     public static IEnumerable<Figure> List(JobResult result) =>
@@ -32,8 +32,8 @@ public static class Figures
     /// <summary>What the curves show, such as "Survival by Sex (event: Death)".</summary>
     internal static string NameShare(JobResult result, GroupCurve curve)
     {
-        var by = result.FindRole(ResultRoles.Treatment) is { Length: > 0 } groups ? $" by {groups}" : "";
-        return $"{NameMeasure(curve)}{by} (event: {result.FindRole(ResultRoles.Outcome)})";
+        var grouping = result.FindRole(ResultRoles.Treatment) is { Length: > 0 } groups ? $" by {groups}" : "";
+        return $"{NameMeasure(curve)}{grouping} (event: {result.FindRole(ResultRoles.Outcome)})";
     }
 
     private static string NameMeasure(GroupCurve curve) => curve.IsSurvival ? "Survival" : "Cumulative incidence";
@@ -43,8 +43,9 @@ public static class Figures
         var effects = new ResultEffects(result);
         var rows = effects.ListSubgroups().Select(row =>
         {
-            var drawn = CreateRow(result, row.Label, row.Effect ?? JobResult.Term.Hide(""));
-            return drawn with { Cells = [.. row.Arms, row.Effect is null ? "" : drawn.Cells[0], row.Interaction] };
+            var forestRow = CreateRow(result, row.Label, row.Effect ?? JobResult.Term.Hide(""));
+            return forestRow
+                with { Cells = [.. row.Arms, row.Effect is null ? "" : forestRow.Cells[0], row.Interaction] };
         }).ToList();
         if (rows.Count == 0)
             return null;
@@ -64,7 +65,7 @@ public static class Figures
         };
     }
 
-    // One row would only repeat the table.
+    // Returns null for a single term that has a table of effects, because the plot would only repeat that table.
     private static Forest? DrawTerms(JobResult result)
     {
         var terms = result.ListSlopes().Where(term => term.Low is not null).ToList();
@@ -121,32 +122,33 @@ public static class Figures
         if (end == 0)
             return null;
         var start = curves[0].IsSurvival ? 1.0 : 0;
-        var shares = curves.SelectMany(curve => curve.Drawn)
+        var probabilities = curves.SelectMany(curve => curve.Drawn)
             .SelectMany(point => (double[])[point.Share, point.Low, point.High]);
-        var y = Axis.Around(NameMeasure(curves[0]), [0, start, .. shares], 0, 1, isShare: true);
+        var y = Axis.Around(NameMeasure(curves[0]), [0, start, .. probabilities], 0, 1, isShare: true);
         var grid = GroupCurve.ListTimes(curves);
-        var even = FindEvenTimes(grid, end);
-        var x = even is null
+        var evenTicks = FindEvenTimes(grid, end);
+        var x = evenTicks is null
             ? Axis.Between(NameTime(result), 0, end)
-            : new Axis(NameTime(result), 0, end, [.. even.Select(tick => (tick, ResultText.Short(tick, 6)))]);
+            : new Axis(NameTime(result), 0, end, [.. evenTicks.Select(tick => (tick, ResultText.Short(tick, 6)))]);
         var atRisk = curves.DistinctBy(curve => curve.Group).Select(curve => new RiskLine(
             NameStyle(result, curves, curve), time => curve.WriteRemaining(result, time), result.Label(curve.Group)));
         // Many bands would hide the lines.
         var hasBands = curves.Count <= MaxBands;
-        var bands = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
+        var bandNote = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
         // A curve that skips events would lie too high between its points if it were drawn in steps.
         var isStep = result.MinimumCount <= 1 && result.Privacy.Epsilon is null;
-        var joints = isStep ? "" : " Straight lines join the published points.";
-        var caption = $"{NameShare(result, curves[0])}.{joints}{bands} The numbers below count the patients who are "
-            + "still observed after each time.";
-        return new Chart(curves[0].Kind, result.ExplainCounts(caption), x, y, [.. curves.Select(Trace)])
+        var interpolationNote = isStep ? "" : " Straight lines join the published points.";
+        var caption =
+            $"{NameShare(result, curves[0])}.{interpolationNote}{bandNote} "
+            + "The numbers below count the patients who are still observed after each time.";
+        return new Chart(curves[0].Kind, result.ExplainCounts(caption), x, y, [.. curves.Select(CreateLine)])
         {
             Width = 680,
             AtRisk = [.. atRisk],
-            RiskTimes = even is null ? [.. SpreadTimes(grid, end)] : [],
+            RiskTimes = evenTicks is null ? [.. SpreadTimes(grid, end)] : [],
         };
 
-        Line Trace(GroupCurve curve)
+        Line CreateLine(GroupCurve curve)
         {
             var points = curve.Drawn.Select(point => new PlotPoint(point.Time, point.Share));
             var band = curve.Drawn.Select(point => new BandPoint(point.Time, point.Low, point.High));
@@ -167,7 +169,8 @@ public static class Figures
         return $"group group-{Math.Max(0, group) % Styles} dashes-{Math.Max(0, dashes) % Dashes}";
     }
 
-    // Numbers at risk exist only at the times of the grid. Null if these hold no row of round times.
+    // Numbers at risk exist only at the grid's times. Returns null unless the grid contains all multiples of a round
+    // step.
     private static double[]? FindEvenTimes(double[] grid, double end) => grid
         .Where(step => end / step is >= 2 and < 8 && IsRound(step))
         .Select(step =>
@@ -175,10 +178,14 @@ public static class Figures
         .Where(times => Array.TrueForAll(times, grid.Contains))
         .Select(double[] (times) => [0, .. times]).FirstOrDefault();
 
-    private static bool IsRound(double step) => Math.Round(10 * step / Math.Pow(10, Math.Floor(Math.Log10(step))), 6)
-        is var digits && (digits % 10 == 0 || digits is 12 or 15 or 25);
+    // A round step has one significant digit, or starts with 12, 15 or 25.
+    private static bool IsRound(double step)
+    {
+        var leadingDigits = Math.Round(10 * step / Math.Pow(10, Math.Floor(Math.Log10(step))), 6);
+        return leadingDigits % 10 == 0 || leadingDigits is 12 or 15 or 25;
+    }
 
-    // From the last time back, so that labels do not touch.
+    // Picks times from the last one backwards, far enough apart that their labels do not overlap.
     private static List<double> SpreadTimes(double[] times, double end)
     {
         var gap = end / 6.5;

@@ -9,25 +9,26 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Papers;
 
-/// <summary>States the main figure of a result in one sentence. It claims no cause and no significance.</summary>
+/// <summary>States the main estimate of a result in one sentence. It claims neither causation nor
+/// significance.</summary>
 internal static class Headline
 {
     // More groups do not fit into a sentence.
     private const int MaxGroups = 4;
 
-    /// <summary>Null if the result has no such figure.</summary>
+    /// <summary>Returns the sentence, or null if the result has no main estimate.</summary>
     public static string? Write(JobResult result)
     {
         if (result.Formula is null && NoisyMetric.FindMain(result) is { } noisy)
             return $"{noisy}.";
         if (result.Formula is null)
             return result.Metrics is { } metrics ? SummariseMetrics(metrics) : null;
-        var figure = new ResultEffects(result).Summarise() ?? SummariseTerms(result) ?? SummariseCurves(result);
+        var summary = new ResultEffects(result).Summarise() ?? SummariseTerms(result) ?? SummariseCurves(result);
         var outcome = result.FindRole(ResultRoles.Outcome);
-        return figure is null ? null : $"{ResultText.Capital(outcome)}. {figure}.".TrimStart('.', ' ');
+        return summary is null ? null : $"{ResultText.Capital(outcome)}. {summary}.".TrimStart('.', ' ');
     }
 
-    /// <summary>Who is in the result, as a sentence.</summary>
+    /// <summary>Returns a sentence with the numbers of patients, hospitals and events.</summary>
     public static string CountPatients(JobResult result)
     {
         var hasOutcome = result.Description is null && result.Patients?.Events?.Value >= 0;
@@ -44,63 +45,69 @@ internal static class Headline
     {
         if (result.Description is null)
             return CountPatients(result);
-        var shown = PublishedStatistics.Read(result);
-        var count = $"{shown.Patients:#,0}";
-        var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
+        var statistics = PublishedStatistics.Read(result);
+        var count = $"{statistics.Patients:#,0}";
+        var records = statistics.Records == statistics.Patients
+            ? ""
+            : $" with {ResultText.Count(statistics.Records)} records";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         var cases = CaseNouns.Choose(description, model: null, result.Label).Case;
-        return $"{count} {cases}{records} of {hospitals}{DescribeGroups(result, shown, description)}.";
+        return $"{count} {cases}{records} of {hospitals}{DescribeGroups(result, statistics, description)}.";
     }
 
     /// <summary>Whom the job's filter selects, as a sentence; empty without a filter.</summary>
-    public static string NamePopulation(JobResult result) =>
-        result.FindRole(ResultRoles.Population) is { Length: > 0 } label ? $"Population: {label}."
-        : result.Where is { } filter ? $"Only patients with {filter}." : "";
-
-    private static string DescribeGroups(JobResult result, PatientStatistics shown, DataDescription description)
+    public static string NamePopulation(JobResult result)
     {
-        if (shown.Groups.IsEmpty || (shown.Positives is not null && shown.Groups.Any(one => one.Patients < 0)))
+        if (result.FindRole(ResultRoles.Population) is { Length: > 0 } label)
+            return $"Population: {label}.";
+        return result.Where is { } filter ? $"Only patients with {filter}." : "";
+    }
+
+    private static string DescribeGroups(JobResult result, PatientStatistics statistics, DataDescription description)
+    {
+        if (statistics.Groups.IsEmpty
+            || (statistics.Positives is not null && statistics.Groups.Any(one => one.Patients < 0)))
             return "";
-        var target = result.Label(shown.Target);
-        if (shown.Positives is not { } positives)
-            return $", in {shown.Groups.Length} groups by “{target}”";
-        var negatives = shown.Groups[0].Patients;
+        var target = result.Label(statistics.Target);
+        if (statistics.Positives is not { } positives)
+            return $", in {statistics.Groups.Length} groups by “{target}”";
+        var negatives = statistics.Groups[0].Patients;
         var cases = result.WriteRounded(positives);
         var others = result.WriteRounded(negatives);
-        var share = ResultText.Percent((double)positives / (positives + negatives));
+        var percentage = ResultText.Percent((double)positives / (positives + negatives));
         if (description.Plural.Length > 0)
-            return $": {cases} {description.Plural} ({share}) and {others} others";
-        return $": {cases} with “{target}” ({share}) and {others} without";
+            return $": {cases} {description.Plural} ({percentage}) and {others} others";
+        return $": {cases} with “{target}” ({percentage}) and {others} without";
     }
 
     private static string? SummariseTerms(JobResult result)
     {
         var isInInteraction = result.FindRole(ResultRoles.InteractingLead).Length > 0;
         var name = result.FindRole(isInInteraction ? ResultRoles.InteractingLead : ResultRoles.Lead);
-        if (result.Terms.FirstOrDefault(term => term.Name == name) is not { Low: not null } first)
+        if (result.Terms.FirstOrDefault(term => term.Name == name) is not { Low: not null } leadTerm)
             return null;
-        var effect = EffectText.Write(result, first, ResultText.NamedInterval);
+        var effect = EffectText.Write(result, leadTerm, ResultText.NamedInterval);
         var condition = isInInteraction ? ", where the terms that interact with it are 0 or at their reference" : "";
         return $"{ResultText.Capital(result.Ratio ?? "coefficient")} {effect} for "
-            + $"“{result.Label(first.Name)}”{condition}";
+            + $"“{result.Label(leadTerm.Name)}”{condition}";
     }
 
     // At the last time that all curves of the first cause reach.
     private static string? SummariseCurves(JobResult result)
     {
-        var all = GroupCurve.List(result);
-        var curves = all.FindAll(curve => curve.Cause == all[0].Cause);
-        var test = result.Tests?.FirstOrDefault() is { P: >= 0 and var p } && all.Count == curves.Count
-            ? $"Log-rank p {(p < 0.001 ? "" : "= ")}{ResultText.Chance(p)}"
-            : null;
+        var allCurves = GroupCurve.List(result);
+        var curves = allCurves.FindAll(curve => curve.Cause == allCurves[0].Cause);
+        string? test = null;
+        if (result.Tests?.FirstOrDefault() is { P: >= 0 and var p } && allCurves.Count == curves.Count)
+            test = p < 0.001 ? $"Log-rank p {ResultText.Chance(p)}" : $"Log-rank p = {ResultText.Chance(p)}";
         if (curves.Count is 0 or > MaxGroups)
             return test;
         var last = curves.Min(curve => curve.Points.Length) - 1;
-        var shares =
+        var percentages =
             curves.Select(curve => $"{ResultText.Percent(curve.Points[last].Share)} ({result.NameParts(curve.Name)})");
         var time = result.NameTime(ResultText.Short(curves[0].Points[last].Time, 6));
-        var sentence = $"{(curves[0].IsSurvival ? "Survival" : "Cumulative incidence")} at {time}: "
-            + $"{string.Join(" vs ", shares)}";
+        var measure = curves[0].IsSurvival ? "Survival" : "Cumulative incidence";
+        var sentence = $"{measure} at {time}: {string.Join(" vs ", percentages)}";
         return test is null ? sentence : $"{sentence}. {test}";
     }
 

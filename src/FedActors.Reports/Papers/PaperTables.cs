@@ -40,8 +40,8 @@ public static class PaperTables
         ["residualSd"] = "Standard deviation within hospitals",
     };
 
-    // These have a form of their own, here or in another part of the report, or they only serve as CSV. Any other table
-    // is shown as it is.
+    // Result tables that have a custom layout, here or elsewhere in the report, or that are only exported as CSV. All
+    // other tables get the generic layout.
     private static readonly string[] Presented =
     [
         SubgroupRow.Table.Name, MarginalRow.Table.Name, ImputedRow.Table.Name, ImputationRow.Table.Name,
@@ -114,13 +114,13 @@ public static class PaperTables
         var method = NameMethod(result);
         var hasBaseline = result.Ratio is not null && result.ListSlopes().Count() < result.Terms.Length;
         var hasDash = result.Terms.Any(term => term.P is null);
+        var dashMeaning = result.Privacy.Epsilon is null ? "does not exist" : "the noise hides";
         string[] notes =
         [
             "A number’s estimate is for one unit, unless its row names another step.",
             hasBaseline ? "A row of the baseline, such as an intercept, is no ratio." : "",
             result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise.",
-            !hasDash ? "" : "A dash stands for a number that "
-                + $"{(result.Privacy.Epsilon is null ? "does not exist" : "the noise hides")}.",
+            hasDash ? $"A dash stands for a number that {dashMeaning}." : "",
             "CI: confidence interval.",
         ];
         return new TextTable(Estimates, title + method, ["Term", EffectText.Name(result), "p"], [.. rows])
@@ -143,10 +143,10 @@ public static class PaperTables
     private static TextTable? WriteMissing(JobResult result)
     {
         return Write(result, ImputedRow.Table, "Imputed values", ["Variable", "Patients, n (%)"],
-            row => [result.NameParts(row.Column), result.WriteCount(row.Patients) + WriteShare(row.Patients)],
+            row => [result.NameParts(row.Column), result.WriteCount(row.Patients) + FormatPercentage(row.Patients)],
             result.ExplainCounts());
 
-        string WriteShare(double patients) =>
+        string FormatPercentage(double patients) =>
             double.IsNaN(patients) ? "" : $" ({ResultText.Fixed(100 * patients / result.Patients!.Used, 1)})";
     }
 
@@ -170,9 +170,13 @@ public static class PaperTables
     }
 
     // An exact test has only its p-value.
-    private static string WriteStatistic(ResultTest test) => double.IsNaN(test.Statistic + test.Df)
-        ? ResultText.None
-        : $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}";
+    private static string WriteStatistic(ResultTest test)
+    {
+        if (double.IsNaN(test.Statistic + test.Df))
+            return ResultText.None;
+        var symbol = test.ResidualDf is null ? "χ²" : "F";
+        return $"{symbol} = {ResultText.Short(test.Statistic, 4)}";
+    }
 
     /// <summary>A metric with its interval.</summary>
     internal static string WriteMetric(Metrics metrics, Metric metric, string opening = ResultText.PlainInterval) =>
@@ -190,8 +194,8 @@ public static class PaperTables
             rows[0][0] += ", estimate with noise";
             rows.Insert(0, [$"{noisy.Name} ({noisy.Note})", noisy.Range]);
         }
-        if (metrics.AurocWithinHospitals is { } within && result.CountHospitals() > 1)
-            rows.Add(["AUROC within hospitals", ResultText.Score(within)]);
+        if (metrics.AurocWithinHospitals is { } withinHospitalAuroc && result.CountHospitals() > 1)
+            rows.Add(["AUROC within hospitals", ResultText.Score(withinHospitalAuroc)]);
         if (metrics.Brier is { } brier)
             rows.Add(["Brier score", ResultText.Number(brier)]);
         if (metrics is { PredictedRisk: { } predicted, ObservedRisk: { } observed })
@@ -200,12 +204,12 @@ public static class PaperTables
             rows.Add(["Observed risk", ResultText.Percent(observed)]);
             rows.Add(["Observed over expected", ResultText.Ratio(observed / predicted)]);
         }
-        if (metrics.RSquared is { } explained)
-            rows.Add(["R²", ResultText.Score(explained)]);
-        var place = result.SelectedHospitals is { } selected ? $" at {ResultText.Enumerate(selected)}" : "";
+        if (metrics.RSquared is { } rSquared)
+            rows.Add(["R²", ResultText.Score(rSquared)]);
+        var location = result.SelectedHospitals is { } selected ? $" at {ResultText.Enumerate(selected)}" : "";
         var title = result switch
         {
-            { Formula: null } => $"Performance{place}",
+            { Formula: null } => $"Performance{location}",
             { Evaluation: null } => "Apparent performance, on the patients of the fit",
             _ => "Performance at a hospital that was left out",
         };
@@ -219,10 +223,10 @@ public static class PaperTables
             return null;
         var times = GroupCurve.ListTimes(curves);
         // A long grid is shown at about ten of its times, and always at the last.
-        var every = (times.Length + 9) / 10;
-        var rows = times.Index().Where(time => (times.Length - 1 - time.Index) % every == 0)
+        var stride = (times.Length + 9) / 10;
+        var rows = times.Index().Where(time => (times.Length - 1 - time.Index) % stride == 0)
             .Select(string[] (time) =>
-                [ResultText.Short(time.Item, 6), .. curves.Select(curve => WritePoint(curve, time.Index))]);
+                [ResultText.Short(time.Item, 6), .. curves.Select(curve => FormatPoint(curve, time.Index))]);
         var title = Figures.NameShare(result, curves[0]);
         return new TextTable(
             $"{curves[0].Kind}-table", title,
@@ -231,12 +235,12 @@ public static class PaperTables
             Note = "In percent, with 95 % intervals.",
         };
 
-        static string WritePoint(GroupCurve curve, int k)
+        static string FormatPoint(GroupCurve curve, int k)
         {
             if (curve.Points.ElementAtOrDefault(k) is not { } point)
                 return ResultText.None;
-            var ends = new Interval(point.Low, point.High);
-            return ResultText.WithInterval(point.Share, ends, value => ResultText.Fixed(100 * value, 1));
+            var interval = new Interval(point.Low, point.High);
+            return ResultText.WithInterval(point.Share, interval, value => ResultText.Fixed(100 * value, 1));
         }
     }
 
@@ -244,12 +248,14 @@ public static class PaperTables
     {
         var table = Write(
             result, MedianRow.Table, "Median time to the event", ["Group", $"{Figures.NameTime(result)} (95 % CI)"],
-            row => [result.NameParts(row.Group), $"{Spell(row.Median)} ({Spell(row.Lower)} to {Spell(row.Upper)})"]);
+            row => [result.NameParts(row.Group),
+                $"{FormatTime(row.Median)} ({FormatTime(row.Lower)} to {FormatTime(row.Upper)})"]);
         var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
         var note = "A dash stands for a time that is not reached, or for a group that is too small.";
         return isReached ? table! with { Note = note } : null;
 
-        static string Spell(double time) => double.IsNaN(time) ? ResultText.None : ResultText.Short(time, digits: 4);
+        static string FormatTime(double time) =>
+            double.IsNaN(time) ? ResultText.None : ResultText.Short(time, digits: 4);
     }
 
     private static TextTable? WriteBaseline(JobResult result) => Write(
@@ -304,22 +310,22 @@ public static class PaperTables
     {
         var note = StatisticRow.Fit.Read(result).Any(IsCount) ? result.ExplainCounts() : "";
         return Write(result, StatisticRow.Fit, "The fit", ["Statistic", "Value"],
-            row => [Statistics.GetValueOrDefault(row.Statistic, row.Statistic), WriteValue(row)], note);
+            row => [Statistics.GetValueOrDefault(row.Statistic, row.Statistic), FormatValue(row)], note);
 
         static bool IsCount(StatisticRow row) => row.Statistic == "events";
 
-        string WriteValue(StatisticRow row) =>
+        string FormatValue(StatisticRow row) =>
             IsCount(row) ? result.WriteCount(row.Value) : ResultText.Short(row.Value, 6);
     }
 
     // Null if the result has no such rows.
     private static TextTable? Write<TRow>(
-        JobResult result, TableSchema<TRow> schema, string title, ImmutableArray<string> head,
-        Func<TRow, string[]> writeCells, string note = "")
+        JobResult result, TableSchema<TRow> schema, string title, ImmutableArray<string> headers,
+        Func<TRow, string[]> formatCells, string note = "")
     {
         var rows = schema.Read(result);
         if (rows.IsEmpty)
             return null;
-        return new TextTable($"{schema.Name}-table", title, head, [.. rows.Select(writeCells)]) { Note = note };
+        return new TextTable($"{schema.Name}-table", title, headers, [.. rows.Select(formatCells)]) { Note = note };
     }
 }

@@ -6,22 +6,23 @@ using FedActors.Statistics.Inference;
 
 namespace FedActors.Reports.Papers;
 
-/// <summary>The table <c>performance</c> for readers: the test by class, by subgroup, and by both.</summary>
+/// <summary>Formats the result table <c>performance</c>: the evaluation metrics by class, by subgroup, and by
+/// both.</summary>
 internal static class PerformanceTables
 {
-    /// <summary>Those that have rows. Each has only the columns that have a figure.</summary>
+    /// <summary>Returns the non-empty tables. Each omits the columns that have no value.</summary>
     public static IEnumerable<TextTable> List(JobResult result)
     {
         var rows = PerformanceRow.Table.Read(result);
-        var ofAll = rows.Where(IsOfAll).ToList();
+        var overallRows = rows.Where(IsOfAll).ToList();
         // Several labels have a table of their own.
-        if (!LabelRow.Table.IsIn(result) && ofAll.FindAll(HasClass) is [_, ..] classes)
+        if (!LabelRow.Table.IsIn(result) && overallRows.FindAll(HasClass) is [_, ..] classes)
             yield return WriteClasses(result, classes);
-        if (ofAll.Count == rows.Length)
+        if (overallRows.Count == rows.Length)
             yield break;
         yield return WriteSubgroups(result, [.. rows.Where(row => !HasClass(row))], rows.Any(HasClass));
-        if (rows.Where(row => HasClass(row) && !IsOfAll(row)).ToList() is [_, ..] both)
-            yield return WriteBoth(result, both);
+        if (rows.Where(row => HasClass(row) && !IsOfAll(row)).ToList() is [_, ..] classBySubgroupRows)
+            yield return WriteBoth(result, classBySubgroupRows);
     }
 
     private static bool IsOfAll(PerformanceRow row) => row is { Subgroup: PerformanceRow.All, Level: "" };
@@ -53,11 +54,11 @@ internal static class PerformanceTables
             lines.Add(WriteHeading(ResultText.Capital(result.Label(levels.Key)), columns));
             lines.AddRange(levels.Select(row => WriteLine($"  {NameLevel(result, row)}", row, columns)));
         }
-        var ofClasses = hasClasses ? " The macro AUROC leaves out a class that no patient of the group has." : "";
+        var macroNote = hasClasses ? " The macro AUROC leaves out a class that no patient of the group has." : "";
         return new TextTable("by-subgroup", "Each subgroup", ["", .. columns.Select(one => one.Head)], [.. lines])
         {
             Note = "Small groups differ by chance, so compare their intervals. An AUROC is also lower in a group whose "
-                + $"patients are more alike.{ofClasses} {ExplainFigures(result)}",
+                + $"patients are more alike.{macroNote} {ExplainFigures(result)}",
         };
     }
 
@@ -91,13 +92,14 @@ internal static class PerformanceTables
     private static string[] WriteLine(string title, PerformanceRow row, List<Column> columns) =>
         [title, .. columns.Select(column => column.Write(row))];
 
-    private static List<Column> ListColumns(JobResult result, List<PerformanceRow> rows, string auroc)
+    private static List<Column> ListColumns(JobResult result, List<PerformanceRow> rows, string aurocLabel)
     {
-        Column[] all =
+        Column[] builtInColumns =
         [
             new("Patients", row => row.Patients, result.WriteCount) { IsCount = true },
             new("With the outcome", row => row.Events, result.WriteCount) { IsCount = true },
-            new(auroc, row => row.Auroc, value => ResultText.Score(value), row => new(row.AurocLow, row.AurocHigh)),
+            new(aurocLabel, row => row.Auroc, value => ResultText.Score(value), row =>
+                new(row.AurocLow, row.AurocHigh)),
             new("Sensitivity", row => row.Sensitivity, ResultText.Percent,
                 row => new(row.SensitivityLow, row.SensitivityHigh)),
             new("Specificity", row => row.Specificity, ResultText.Percent,
@@ -111,23 +113,25 @@ internal static class PerformanceTables
             new("C-index", row => row.CIndex, value => ResultText.Score(value),
                 row => new(row.CIndexLow, row.CIndexHigh)),
         ];
-        var own = Enumerable.Range(0, rows[0].Own.Length / 3).Select(metric => DescribeOwn(rows[0], 3 * metric));
-        return [.. all.Concat(own).Where(column => rows.Exists(row => double.IsFinite(column.Read(row))))];
+        var customColumns = Enumerable.Range(0, rows[0].Own.Length / 3)
+            .Select(metric => DescribeOwn(rows[0], 3 * metric));
+        return [.. builtInColumns.Concat(customColumns)
+            .Where(column => rows.Exists(row => double.IsFinite(column.Read(row))))];
     }
 
-    // A metric of the program has three columns: its mean, and both ends of its interval.
+    // A script's custom metric occupies three values: its mean, and the lower and upper bound of its interval.
     private static Column DescribeOwn(PerformanceRow first, int at) => new(
         ResultText.Capital(first.Own[at].Column.Split('.')[0]), row => row.Own[at].Value,
         value => ResultText.Short(value), row => new(row.Own[at + 1].Value, row.Own[at + 2].Value));
 
-    /// <param name="Bound">Null if the figure has no interval.</param>
+    /// <param name="GetInterval">Null if the metric has no confidence interval.</param>
     private sealed record Column(
         string Head, Func<PerformanceRow, double> Read, Func<double, string> Format,
-        Func<PerformanceRow, Interval>? Bound = null)
+        Func<PerformanceRow, Interval>? GetInterval = null)
     {
         public bool IsCount { get; init; }
 
         public string Write(PerformanceRow row) =>
-            IsCount ? Format(Read(row)) : ResultText.WithInterval(Read(row), Bound?.Invoke(row), Format);
+            IsCount ? Format(Read(row)) : ResultText.WithInterval(Read(row), GetInterval?.Invoke(row), Format);
     }
 }

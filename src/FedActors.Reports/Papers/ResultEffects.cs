@@ -12,8 +12,8 @@ namespace FedActors.Reports.Papers;
 /// <param name="Interaction">The p-value, in a heading.</param>
 internal sealed record SubgroupLine(string Label, JobResult.Term? Effect, string[] Arms, string Interaction = "");
 
-/// <summary>Sorts the <see cref="JobResult.Effects"/> into those of arms, subgroups and contrasts, and words them.
-/// </summary>
+/// <summary>Groups the <see cref="JobResult.Effects"/> into effects of treatment arms, subgroup effects and contrasts,
+/// and formats each group as a table.</summary>
 internal sealed class ResultEffects
 {
     private readonly JobResult _result;
@@ -25,10 +25,10 @@ internal sealed class ResultEffects
         _result = result;
         _subgroups = SubgroupRow.Table.Read(result);
         _byName = (result.Effects ?? []).DistinctBy(effect => effect.Name).ToDictionary(effect => effect.Name);
-        var ofSubgroups = _subgroups.Select(row => row.Name).ToHashSet();
-        var others = (result.Effects ?? []).Where(effect => !ofSubgroups.Contains(effect.Name)).ToList();
-        OfArms = others.FindAll(effect => effect.Name.Contains(':'));
-        Contrasts = [.. others.Except(OfArms)];
+        var subgroupNames = _subgroups.Select(row => row.Name).ToHashSet();
+        var otherEffects = (result.Effects ?? []).Where(effect => !subgroupNames.Contains(effect.Name)).ToList();
+        OfArms = otherEffects.FindAll(effect => effect.Name.Contains(':'));
+        Contrasts = [.. otherEffects.Except(OfArms)];
     }
 
     public List<JobResult.Term> OfArms { get; }
@@ -38,9 +38,14 @@ internal sealed class ResultEffects
     public string Treatment => _result.FindRole(ResultRoles.Treatment);
 
     /// <summary>What the mean of an arm is called.</summary>
-    public string Mean => IsRisk ? "risk" : Horizon.Length > 0 ? "restricted mean" : "mean";
+    public string Mean => this switch
+    {
+        { IsRisk: true } => "risk",
+        { Horizon.Length: > 0 } => "restricted mean",
+        _ => "mean",
+    };
 
-    /// <summary>The heads of <see cref="SubgroupLine.Arms"/>.</summary>
+    /// <summary>The column headers for <see cref="SubgroupLine.Arms"/>.</summary>
     public string[] SubgroupArms => [NameArm(Overall.Arm), NameArm(Overall.ReferenceArm)];
 
     /// <summary>What the cells of <see cref="SubgroupLine.Arms"/> count.</summary>
@@ -51,8 +56,11 @@ internal sealed class ResultEffects
         || _subgroups.Any(row => double.IsFinite(row.Events.Value));
 
     /// <summary>Whether the model only repeats the observed risk of each arm, as far as both are shown.</summary>
-    public bool AreRisksCrude => _result.ListSlopes().Count() <= ListDifferences().Count()
-        && ArmRow.Table.Read(_result).All(arm => !(Math.Abs(Find("mean", arm.Arm).Estimate - arm.Risk ?? 0) > 1e-6));
+    public bool AreRisksCrude =>
+        !IsAdjusted && !ArmRow.Table.Read(_result).Any(DiffersFromObservedRisk);
+
+    // The model has covariates besides the treatment arms.
+    private bool IsAdjusted => _result.ListSlopes().Count() > ListDifferences().Count();
 
     private SubgroupRow Overall => _subgroups.Single(row => row.Name == SubgroupRow.All);
 
@@ -62,22 +70,22 @@ internal sealed class ResultEffects
 
     private string Offset => _result.FindRole(ResultRoles.Offset);
 
-    // An offset is mostly the logarithm of the follow-up, and a reader would take the mean for a rate.
+    // An offset is usually log follow-up time. The label mentions it, so that the mean is not mistaken for a rate.
     private string MeanWithOffset => Offset.Length == 0 ? Mean : $"{Mean} at each patient’s own offset";
 
-    private string Reference => ArmFigure.Parse(OfArms[0].Name).Arm;
+    private string Reference => ArmEffectName.Parse(OfArms[0].Name).Arm;
 
-    /// <summary>An effect of an arm. It has no numbers if the result lacks it.</summary>
+    /// <summary>Returns an effect of an arm, or a term without values if the result lacks that effect.</summary>
     /// <param name="kind">Such as <c>difference</c>.</param>
     public JobResult.Term Find(string kind, string arm) =>
         _byName.GetValueOrDefault($"{kind}:{arm}") ?? JobResult.Term.Hide(kind);
 
-    /// <summary>An effect of an arm in words. Any other figure gets its label.</summary>
-    public string Name(string figure)
+    /// <summary>Returns the display label of an arm's effect, or of any other named statistic.</summary>
+    public string Name(string effectName)
     {
-        if (!OfArms.Exists(effect => effect.Name == figure))
-            return _result.NameParts(figure);
-        var (kind, level) = ArmFigure.Parse(figure);
+        if (!OfArms.Exists(effect => effect.Name == effectName))
+            return _result.NameParts(effectName);
+        var (kind, level) = ArmEffectName.Parse(effectName);
         var versus = $"{NameArm(level)} vs {_result.NameArm(Reference)}";
         return (kind, IsRisk) switch
         {
@@ -105,10 +113,9 @@ internal sealed class ResultEffects
             ? $"Restricted mean time without “{outcome}”, up to {_result.NameTime(Horizon)}"
             : $"Absolute effects on “{outcome}”";
         var unit = _result.FindRole(ResultRoles.TimeUnit) is { Length: > 0 } time ? $", {time}" : "";
-        var isAdjusted = _result.ListSlopes().Count() > ListDifferences().Count();
         return new TextTable("effects-table", title, ["Measure", $"Estimate{unit} (95 % CI)", "p"], [.. rows])
         {
-            Note = (isAdjusted ? "Standardised to the other characteristics of all analysed patients. " : "")
+            Note = (IsAdjusted ? "Standardised to the other characteristics of all analysed patients. " : "")
                 + ExplainOffset()
                 + (AreRisksCrude && ArmRow.Table.IsIn(_result) ? "The intervals of the risks are exact. " : "")
                 + EffectText.ExplainDash(_result, rows)
@@ -132,8 +139,8 @@ internal sealed class ResultEffects
         var rows = ListSubgroups().Select(string[] (row) =>
             [row.Label, .. row.Arms, row.Effect is null ? "" : EffectText.Write(_result, row.Effect), row.Interaction])
             .ToList();
-        ImmutableArray<string> head = ["Subgroup", .. SubgroupArms, EffectText.Name(_result), "p for interaction"];
-        return new TextTable("subgroups-table", $"“{_result.FindRole(ResultRoles.Outcome)}” in subgroups", head,
+        ImmutableArray<string> headers = ["Subgroup", .. SubgroupArms, EffectText.Name(_result), "p for interaction"];
+        return new TextTable("subgroups-table", $"“{_result.FindRole(ResultRoles.Outcome)}” in subgroups", headers,
             [.. rows])
         {
             Note = $"The arms show {SubgroupCounts}, and the estimates are adjusted as in the main model. "
@@ -167,10 +174,11 @@ internal sealed class ResultEffects
         var unit = IsRisk ? " %" : $" {_result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
         var changeUnit = IsRisk ? " percentage points" : unit;
         var change = EffectText.WriteMean(difference, IsRisk ? 100 : 1, changeUnit + ResultText.NamedInterval);
-        return $"{ResultText.Capital(MeanWithOffset)} {WriteArm(level)} vs {WriteArm(Reference)}, "
+        return $"{ResultText.Capital(MeanWithOffset)} {FormatArm(level)} vs {FormatArm(Reference)}, "
             + $"a difference of {change}";
 
-        string WriteArm(string arm) => $"{WriteCell(_byName[$"mean:{arm}"]).Split(' ').First()}{unit} ({NameArm(arm)})";
+        string FormatArm(string arm) =>
+            $"{WriteCell(_byName[$"mean:{arm}"]).Split(' ').First()}{unit} ({NameArm(arm)})";
     }
 
     private string ExplainOffset() => Offset.Length == 0
@@ -185,17 +193,22 @@ internal sealed class ResultEffects
         return $"{ResultText.Capital(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArms)}";
     }
 
-    /// <summary>A word such as "yes" needs its variable.</summary>
-    public string NameArm(string level) =>
-        _result.NameArm(level) is var word && (word is "yes" or "no" || word.Length == 1)
-        ? $"{Treatment}: {word}"
-        : word;
+    /// <summary>Returns an arm's label. An ambiguous label, such as "yes" or "B", is prefixed with the treatment.
+    /// </summary>
+    public string NameArm(string level)
+    {
+        var label = _result.NameArm(level);
+        return label is "yes" or "no" || label.Length == 1 ? $"{Treatment}: {label}" : label;
+    }
+
+    // False if either risk is suppressed.
+    private bool DiffersFromObservedRisk(ArmRow arm) => Math.Abs(Find("mean", arm.Arm).Estimate - arm.Risk ?? 0) > 1e-6;
 
     private IEnumerable<(string Level, JobResult.Term Effect)> ListDifferences() =>
         from effect in OfArms
-        let figure = ArmFigure.Parse(effect.Name)
-        where figure.Kind == "difference"
-        select (figure.Arm, effect);
+        let effectName = ArmEffectName.Parse(effect.Name)
+        where effectName.Kind == "difference"
+        select (effectName.Arm, effect);
 
     private string WriteCell(JobResult.Term effect) => effect.Name.StartsWith("logRatio", StringComparison.Ordinal)
         ? EffectText.WriteRatio(effect)
@@ -203,7 +216,7 @@ internal sealed class ResultEffects
 
     private static string WriteP(JobResult.Term effect) => effect.P is { } p ? ResultText.Chance(p) : "";
 
-    // Wald's interval of a risk is far too low if the events are few.
+    // Replaces the Wald interval of a crude risk by the exact interval. Wald's is far too low with few events.
     private JobResult.Term MakeExact(JobResult.Term effect) =>
         AreRisksCrude && ArmRow.Table.Read(_result).FirstOrDefault(arm => effect.Name == $"mean:{arm.Arm}") is { } exact
             ? effect with { Low = exact.Low, High = exact.High }
@@ -218,12 +231,12 @@ internal sealed class ResultEffects
         : _result.WriteCount(patients.Value);
 
     // The name of an effect of an arm, such as "difference:B".
-    private sealed record ArmFigure(string Kind, string Arm)
+    private sealed record ArmEffectName(string Kind, string Arm)
     {
-        public static ArmFigure Parse(string name)
+        public static ArmEffectName Parse(string name)
         {
             var colon = name.IndexOf(':');
-            return new ArmFigure(name[..colon], name[(colon + 1)..]);
+            return new ArmEffectName(name[..colon], name[(colon + 1)..]);
         }
     }
 }

@@ -5,25 +5,25 @@ namespace FedActors.Reports.Plots;
 
 /// <summary>An axis of a plot.</summary>
 /// <param name="Name">Its name and unit, for readers.</param>
-/// <param name="Ticks">Places with a label, within the ends.</param>
+/// <param name="Ticks">The labelled positions, all between the axis's ends.</param>
 /// <param name="IsLog">Whether equal distances are equal ratios. Both ends are then above 0.</param>
 public sealed record Axis(
     string Name, double From, double To, ImmutableArray<(double At, string Text)> Ticks, bool IsLog = false)
 {
-    /// <summary>Where a number stands: 0 at the start of the axis, 1 at its end.</summary>
+    /// <summary>Returns a value's relative position: 0 at the start of the axis, 1 at its end.</summary>
     public double PlaceOf(double value) => IsLog
         ? Math.Log(value / From) / Math.Log(To / From)
         : (value - From) / (To - From);
 
-    /// <summary>With ticks 1, 2 or 5 times a power of ten apart.</summary>
+    /// <summary>Creates a linear axis whose tick spacing is 1, 2 or 5 times a power of ten.</summary>
     /// <param name="ticks">The least number of ticks. There can be up to three times as many.</param>
     /// <param name="isShare">Whether 1 is shown as 100 %.</param>
-    /// <param name="wholeNumbers">Whether there is nothing between two whole numbers.</param>
+    /// <param name="wholeNumbers">Whether ticks must be integers.</param>
     public static Axis Between(
         string name, double from, double to, int ticks = 4, bool isShare = false, bool wholeNumbers = false)
     {
         var power = Math.Pow(10, Math.Ceiling(Math.Log10(to - from)));
-        var step = ((double[])[1, 0.5, 0.2, 0.1, 0.05, 0.02, 0.01]).Select(part => part * power)
+        var step = ((double[])[1, 0.5, 0.2, 0.1, 0.05, 0.02, 0.01]).Select(fraction => fraction * power)
             .First(step => Math.Floor(to / step + 1e-9) - Math.Ceiling(from / step - 1e-9) >= ticks - 1);
         if (wholeNumbers)
             step = Math.Max(1, step);
@@ -37,7 +37,7 @@ public sealed record Axis(
             .Select(at => (at, (at * factor).ToString(format, CultureInfo.InvariantCulture) + unit))]);
     }
 
-    /// <summary>With room for all finite values.</summary>
+    /// <summary>Creates a linear axis that covers all finite values, with 5 % padding.</summary>
     /// <param name="min">No value can be smaller.</param>
     /// <param name="max">No value can be larger.</param>
     public static Axis Around(
@@ -47,10 +47,10 @@ public sealed record Axis(
         var finite = values.Where(double.IsFinite).DefaultIfEmpty(0).ToList();
         var low = finite.Min();
         var high = finite.Max();
-        var room = high > low ? 0.05 * (high - low) : 0.05 * Math.Max(Math.Abs(high), 0.1);
-        low = Math.Max(min, low - room);
-        high = Math.Min(max, high + room);
-        return Between(name, low, high > low ? high : low + room, ticks, isShare);
+        var padding = high > low ? 0.05 * (high - low) : 0.05 * Math.Max(Math.Abs(high), 0.1);
+        low = Math.Max(min, low - padding);
+        high = Math.Min(max, high + padding);
+        return Between(name, low, high > low ? high : low + padding, ticks, isShare);
     }
 
     /// <summary>A logarithmic axis for ratios, with 1 on it. Very large intervals are cut.</summary>
@@ -60,14 +60,16 @@ public sealed record Axis(
         var low = finite.Min() / 1.05;
         var high = finite.Max() * 1.05;
         double[] ticks = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100];
-        var within = ticks.Where(tick => tick >= low && tick <= high).ToList();
+        var ticksInRange = ticks.Where(tick => tick >= low && tick <= high).ToList();
         // There is room for six labels.
-        var shown = within.Count <= 6 ? within : [.. within.Where(tick => tick is 0.01 or 0.1 or 1 or 10 or 100)];
-        double[] finer = high / low < 3 ? [0.4, 0.6, 0.8, 1, 1.25, 1.6, 2] : [0.3, 0.5, 0.7, 1, 1.5, 2, 3];
-        if (within.Count <= 2)
-            shown = [.. finer.Where(tick => tick >= low && tick <= high)];
+        var shownTicks = ticksInRange.Count <= 6
+            ? ticksInRange
+            : [.. ticksInRange.Where(tick => tick is 0.01 or 0.1 or 1 or 10 or 100)];
+        double[] fineTicks = high / low < 3 ? [0.4, 0.6, 0.8, 1, 1.25, 1.6, 2] : [0.3, 0.5, 0.7, 1, 1.5, 2, 3];
+        if (ticksInRange.Count <= 2)
+            shownTicks = [.. fineTicks.Where(tick => tick >= low && tick <= high)];
         return new Axis(
-            name, low, high, [.. shown.Select(tick => (tick, tick.ToString(CultureInfo.InvariantCulture)))],
+            name, low, high, [.. shownTicks.Select(tick => (tick, tick.ToString(CultureInfo.InvariantCulture)))],
             IsLog: true);
     }
 }

@@ -9,12 +9,12 @@ using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Studies;
 
-/// <summary>Says whom a study trusts, and what it can reveal. Each sentence about privacy on an approval page and in a
-/// dossier is written here, from the study's record. None is a fixed promise.</summary>
+/// <summary>Describes whom a study trusts, and what it can reveal. All privacy statements on an approval page and in a
+/// dossier are generated here from the study's plan and jobs.</summary>
 /// <param name="jobs">All jobs that count towards the level.</param>
 /// <param name="minCount">The <c>minimum-count</c> of the hospital's policy.</param>
-/// <param name="colluders">The most hospitals that may help the hub, in the weakest noise that the policy allows.
-/// </param>
+/// <param name="colluders">The maximum number of hospitals that may collude with the hub, under the weakest noise that
+/// the policy allows.</param>
 public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> jobs, long minCount, int colluders)
 {
     /// <summary>The first words of the heading of <see cref="Describe"/>.</summary>
@@ -27,7 +27,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         + "if one patient has a certain value can reveal that value for almost no epsilon. So check whether a job's "
         + "filter or variables single out few patients.";
 
-    // Each exact figure is an equation about the patients. A review has read rows from results of this size.
+    // Each exact statistic is an equation about the patients. A security review reconstructed rows from results of this
+    // size.
     private const int ManyFigures = 1000;
 
     public StudyAccess Access { get; } = StudyAccess.Derive(plan, jobs, minCount);
@@ -46,8 +47,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
     public PageSection Describe(AccessLevelText? before = null)
     {
-        var known = before?.ListRisks().ToHashSet();
-        var risks = ListRisks().Select(risk => known?.Contains(risk) == false ? MarkAsNew(risk) : risk);
+        var previousRisks = before?.ListRisks().ToHashSet();
+        var risks = ListRisks().Select(risk => previousRisks?.Contains(risk) == false ? MarkAsNew(risk) : risk);
         if (before is not null && HasExactSums && !before.Hospitals.SequenceEqual(Hospitals))
             risks = risks.Append(MarkAsNew(new Fact("OTHER HOSPITALS",
                 "Two results without noise, over other hospitals, reveal the totals of those by which they differ.")));
@@ -115,16 +116,16 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             + "questions beforehand. Approve only if you would give them these rows under a pseudonym.",
     };
 
-    private Fact? DescribeNeed(AccessRequirement need) => need.Feature switch
+    private Fact? DescribeNeed(AccessRequirement requirement) => requirement.Feature switch
     {
-        AccessFeature.Exploring => NameRisk("EXPLORING", need.Jobs, DescribeExploring()),
-        AccessFeature.TrainingWithoutNoise => NameRisk("TRAINING WITHOUT NOISE", need.Jobs,
+        AccessFeature.Exploring => NameRisk("EXPLORING", requirement.Jobs, DescribeExploring()),
+        AccessFeature.TrainingWithoutNoise => NameRisk("TRAINING WITHOUT NOISE", requirement.Jobs,
             $"{AnalysisLimits.RowsWarning} It is trained by gradient steps without noise, so its readers may "
                 + "recover every row."),
-        AccessFeature.Script => NameRisk("SCRIPT", need.Jobs,
+        AccessFeature.Script => NameRisk("SCRIPT", requirement.Jobs,
             "The researchers' own code reads the patients, and decides what goes into the sums. It can put whole rows "
                 + "or images there. Let somebody who knows Python read its source, which the hospital's page shows."),
-        AccessFeature.MissingHospitals => NameRisk("MISSING HOSPITALS", need.Jobs,
+        AccessFeature.MissingHospitals => NameRisk("MISSING HOSPITALS", requirement.Jobs,
             "A sum without noise may lack a hospital, also from the start. The hub and one hospital can then subtract "
                 + "two sums, and so read each hospital's own."),
         _ => null,
@@ -137,11 +138,11 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
 
     private IEnumerable<Fact> ListRisksOfJobs()
     {
-        var defaultValue = Math.Max(StudyPlan.DefaultMinimumCount, minCount);
-        if (HasExactSums && plan.MinimumCount < defaultValue)
+        var recommendedMinimum = Math.Max(StudyPlan.DefaultMinimumCount, minCount);
+        if (HasExactSums && plan.MinimumCount < recommendedMinimum)
             yield return new Fact("SMALL COUNTS",
-                $"Results may show counts and estimates of groups with fewer than {defaultValue} patients. The study has "
-                    + $"minimum-count = {plan.MinimumCount}.");
+                $"Results may show counts and estimates of groups with fewer than {recommendedMinimum} patients. "
+                    + $"The study has minimum-count = {plan.MinimumCount}.");
         if (plan.UnplannedJobs > 0)
             yield return new Fact("UNPLANNED JOBS",
                 $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
@@ -149,8 +150,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + "Epsilon does not cover that. Such a job may bring its own network and start weights.");
         if (MayShowHospitals)
             yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals), DescribeOwnFigures());
-        if (Name(job => !job.HasNoise && job.Limits.MaxCells > ManyFigures) is [_, ..] large)
-            yield return NameRisk("MANY FIGURES", large,
+        if (Name(job => !job.HasNoise && job.Limits.MaxCells > ManyFigures) is [_, ..] largeJobs)
+            yield return NameRisk("MANY FIGURES", largeJobs,
                 $"A result can have more than {ManyFigures:#,0} exact figures. Hundreds of coefficients, or a curve "
                     + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
         if (Name(job => job.HasNoise && job.Limits.RunsNetwork) is [_, ..] networks)
@@ -161,12 +162,13 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] warmStarts)
             yield return NameRisk(
                 "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
-        if (Name(job => job.HasNoise && !job.Job.Terms.Files.IsEmpty) is [_, ..] started)
-            yield return NameRisk("START WEIGHTS", started,
+        if (Name(job => job.HasNoise && !job.Job.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
+            yield return NameRisk("START WEIGHTS", jobsWithFiles,
                 "Epsilon does not cover what start weights already hold, for example from an earlier training on "
                 + "your patients. The hub can read the files that a job brings.");
-        if (Name(job => !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] users)
-            yield return NameRisk("GIVEN MODEL", users,
+        if (Name(job =>
+            !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
+            yield return NameRisk("GIVEN MODEL", jobsWithGivenModel,
                 "A job without noise uses a model that this page cannot show. A crafted one can single out patients. "
                     + "The node cannot check where weights come from that a job brings as a file.");
     }

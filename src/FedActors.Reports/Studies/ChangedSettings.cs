@@ -17,7 +17,7 @@ namespace FedActors.Reports.Studies;
 /// Lists the settings of a signed job that differ from their defaults. It reads the same records as the analysis. So
 /// the list has every property, also one that no job file can set and only a hand-written job has.
 /// </summary>
-internal sealed class ChangedSettings(ExpressionDescriber words)
+internal sealed class ChangedSettings(ExpressionDescriber describer)
 {
     /// <summary>Each setting under its <see cref="CaptionAttribute"/>. Those of the analysis come first.</summary>
     /// <param name="kind">The job's analysis.</param>
@@ -31,7 +31,7 @@ internal sealed class ChangedSettings(ExpressionDescriber words)
     private static string NameChoice(MemberInfo? choice, string key) =>
         choice?.GetCustomAttribute<CaptionAttribute>()?.Words ?? Spell(key);
 
-    // Two properties hold the word auto of the clip.
+    // The setting clip = auto is stored in two properties: Clip = 1 and DerivesClip.
     private static bool IsDefaultClip(object record, SettingField field) =>
         record is PrivacyPlan { Clip: 1, DerivesClip: true }
         && field.Property.Name is nameof(PrivacyPlan.Clip) or nameof(PrivacyPlan.DerivesClip);
@@ -42,7 +42,7 @@ internal sealed class ChangedSettings(ExpressionDescriber words)
         var fields = SettingFields.Of(type);
         var arguments = fields.Where(field => field.Parameter is not null)
             .Select(field => field.Property.GetValue(record));
-        var fresh = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
+        var defaults = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
         var facts = new List<Fact>();
         if (SettingChoice.Find(type) is { } choice)
             facts.Add(new(ResultText.Capital(Spell(choice.Key)), NameChoice(type, choice.Name(record)!)));
@@ -53,39 +53,39 @@ internal sealed class ChangedSettings(ExpressionDescriber words)
             var value = field.Property.GetValue(record);
             if (IsRecord(value))
                 facts.AddRange(ListChanged(value));
-            else if (!IsDefault(field, value, fresh) && !IsDefaultClip(record, field))
+            else if (!IsDefault(field, value, defaults) && !IsDefaultClip(record, field))
                 facts.Add(new(Name(field), Write(value, field)));
         }
         return facts;
     }
 
-    // The analysis names the model's hash or its job, which stands for all its numbers.
+    // The model's parameters are not listed. The analysis identifies them by the model's hash or source job.
     private IEnumerable<Fact> DescribeModel(ModelMetadata model)
     {
         var design = model.Design;
-        var own = words.Add(design.Variables);
-        yield return new("The tested model predicts", Join(design.Target.Columns.Select(words.Name)));
+        var modelDescriber = describer.Add(design.Variables);
+        yield return new("The tested model predicts", Join(design.Target.Columns.Select(describer.Name)));
         if (design.Formula is { } formula)
-            yield return new("Its formula", own.Write(formula));
+            yield return new("Its formula", modelDescriber.Write(formula));
         if (!design.Inputs.IsEmpty)
-            yield return new("Its inputs", Join(design.Inputs.Select(own.Name)));
+            yield return new("Its inputs", Join(design.Inputs.Select(modelDescriber.Name)));
         if (!design.LeftOut.IsEmpty)
-            yield return new("Terms that it leaves out", Join(design.LeftOut.Select(own.Write)));
+            yield return new("Terms that it leaves out", Join(design.LeftOut.Select(modelDescriber.Write)));
         // The job usually repeats the model's variables, and then defines them itself.
-        if (design.Variables.All(words.Scope.Contains))
+        if (design.Variables.All(describer.Scope.Contains))
             yield break;
-        foreach (var variable in design.Variables.Select(own.Define))
+        foreach (var variable in design.Variables.Select(modelDescriber.Define))
             yield return variable with { Text = variable.Text.TrimEnd('.') };
     }
 
-    // fresh has the declared default in each property that is no parameter of its constructor.
-    private bool IsDefault(SettingField field, object? value, object fresh)
+    // The instance "defaults" holds the default of each property that is not a constructor parameter.
+    private bool IsDefault(SettingField field, object? value, object defaults)
     {
         var text = Write(value, field);
-        if (field.Setting?.Default is { } written && value is not (TimeSpan or string or bool))
-            return text == written || IsSameNumber(text, written);
+        if (field.Setting?.Default is { } declaredDefault && value is not (TimeSpan or string or bool))
+            return text == declaredDefault || IsSameNumber(text, declaredDefault);
         if (field.Parameter is not { } parameter)
-            return text == Write(field.Property.GetValue(fresh), field);
+            return text == Write(field.Property.GetValue(defaults), field);
         if (!parameter.HasDefaultValue)
             return value is "" or ICollection { Count: 0 };
         return text == Write(parameter.DefaultValue, field);
@@ -116,9 +116,9 @@ internal sealed class ChangedSettings(ExpressionDescriber words)
     private string WriteText(string text, SettingText? kind) => kind switch
     {
         SettingText.Column when text == ListedColumns.All => "all columns",
-        SettingText.Column => words.Name(text),
-        SettingText.Expression => words.Write(ExpressionText.QuoteIfDeclared(text, words.Declared)),
-        SettingText.Formula => words.Write(text),
+        SettingText.Column => describer.Name(text),
+        SettingText.Expression => describer.Write(ExpressionText.QuoteIfDeclared(text, describer.Declared)),
+        SettingText.Formula => describer.Write(text),
         _ => Quotation.Quote(text),
     };
 

@@ -29,22 +29,22 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         ["cbind"] = "the columns",
     };
 
-    /// <summary>The variables that a name can mean. The first one of a name counts.</summary>
+    /// <summary>The derived variables in scope. If two have the same name, the first shadows the other.</summary>
     public ImmutableArray<NamedExpression> Scope { get; init; } = [];
 
     // The study's variables come first, so each keeps its number in all jobs.
     private ImmutableArray<NamedExpression> Numbered { get; init; } = [];
 
-    /// <summary>The words for texts that can also read these variables.</summary>
+    /// <summary>Returns a describer that also has these variables in scope.</summary>
     public ExpressionDescriber Add(ImmutableArray<NamedExpression> variables) =>
         this with { Scope = variables.AddRange(Scope), Numbered = [.. Numbered.Union(variables)] };
 
-    /// <summary>A column or a variable.</summary>
+    /// <summary>Describes the column or derived variable with this name.</summary>
     public string Name(string name) => FindVariable(name) is { } variable
         ? $"variable {Numbered.IndexOf(variable) + 1} {Quote(variable.Name)}"
         : Labels.Quote(name);
 
-    /// <summary>All that a variable in the scope says.</summary>
+    /// <summary>Describes a variable's definition, including its label, unit and step.</summary>
     public Fact Define(NamedExpression variable)
     {
         var text = $"{Quote(variable.Name)}{WriteLabel(variable)} is derived as {Write(variable.Is)}";
@@ -55,14 +55,14 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         return new Fact($"Variable {Numbered.IndexOf(variable) + 1}", $"{text}.");
     }
 
-    /// <summary>A population, always with its condition.</summary>
+    /// <summary>Describes a population together with its inclusion condition.</summary>
     public Fact DefinePopulation(NamedExpression population)
     {
         var patients = population.Is.Length == 0 ? "all patients" : $"the patients for whom {Write(population.Is)}";
         return new Fact("Population", $"{Quote(population.Name)}{WriteLabel(population)} has {patients}.");
     }
 
-    /// <summary>A filter, a formula or a definition.</summary>
+    /// <summary>Parses a filter, formula or definition, and describes it in English.</summary>
     public string Write(string text)
     {
         try
@@ -87,9 +87,9 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
 
     private static string WriteList(Syntax list, Func<Syntax, string> write)
     {
-        return $"({string.Join(", ", ListItems(list).Select(WriteItem))})";
+        return $"({string.Join(", ", ListItems(list).Select(DescribeItem))})";
 
-        string WriteItem(Syntax item) => IntegerRange.Read(item) is { IsShort: true } range
+        string DescribeItem(Syntax item) => IntegerRange.Read(item) is { IsShort: true } range
             ? FormattableString.Invariant($"the whole numbers {range.From} to {range.To}")
             : write(item);
     }
@@ -112,7 +112,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
 
     private static bool IsTrue(Syntax value) => Binder.ReadText(value) is "TRUE" or "true" or "1";
 
-    // As in R: first by name, and the others in their order.
+    // Matches arguments to parameters as R does: first by name, then by position. A missing argument is null.
     private static Syntax?[] Match(Syntax call, params string[] names)
     {
         var unnamed = new Queue<Syntax>(call.Arguments.Where(argument => argument.Label.Length == 0));
@@ -142,15 +142,15 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         };
     }
 
-    // In these places even NA is a column, such as that of sodium.
+    // Where a column is expected, NA is a column name (such as sodium) rather than the missing value.
     private string WriteColumn(Syntax syntax) => syntax.IsName ? Name(syntax.Token.Text) : Write(syntax);
 
     private string WriteOperator(Syntax call) => (call.Token.Text, call.Arguments) switch
     {
         ("(", [var inner]) => $"({Write(inner)})",
         ("[", [var spline, var part]) => $"part {Write(part)} of {Write(spline)}",
-        ("!", [var only]) => $"not ({Write(Unwrap(only))})",
-        (var sign, [var only]) => $"{sign}{Write(only)}",
+        ("!", [var operand]) => $"not ({Write(Unwrap(operand))})",
+        (var symbol, [var operand]) => $"{symbol}{Write(operand)}",
         ("~", [var outcome, { Token: { Kind: TokenKind.Number, Text: "1" } }]) => $"{Write(outcome)}, without terms",
         ("~", [var outcome, var terms]) => $"{Write(outcome)} explained by {Write(terms)}",
         ("|", [{ Token.Kind: TokenKind.Number }, var group]) => $"a random intercept for {Write(group)}",
@@ -159,21 +159,22 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         ("%in%", [var column, var list]) =>
             $"{WriteColumn(column)} is one of {WriteList(list, value => WriteValue(column, value))}",
         ("==" or "!=" or "<" or "<=" or ">" or ">=", [var left, var right]) => Compare(left, call.Token.Text, right),
-        var (sign, sides) => string.Join($" {sign} ", sides.Select(Write)),
+        var (symbol, operands) => string.Join($" {symbol} ", operands.Select(Write)),
     };
 
-    private string WriteLogic(Syntax call, string word)
+    private string WriteLogic(Syntax call, string conjunction)
     {
         var other = call.Calls("&") ? "|" : "&";
-        var sides = call.Arguments.Select(Unwrap).Select(side => side.Calls(other) ? $"({Write(side)})" : Write(side));
-        return string.Join(word, sides);
+        var operands = call.Arguments.Select(Unwrap)
+            .Select(side => side.Calls(other) ? $"({Write(side)})" : Write(side));
+        return string.Join(conjunction, operands);
     }
 
-    private string Compare(Syntax left, string sign, Syntax right)
+    private string Compare(Syntax left, string symbol, Syntax right)
     {
         if (!left.IsName && right.IsName)
-            return Compare(right, Binder.Mirror(sign), left);
-        var verb = sign switch
+            return Compare(right, Binder.Mirror(symbol), left);
+        var verb = symbol switch
         {
             "==" => "is",
             "!=" => "is not",
@@ -185,7 +186,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         return $"{WriteColumn(left)} {verb} {WriteValue(left, right)}";
     }
 
-    // The categories 01 and 1 differ, but the numbers do not.
+    // Formats a value by the column's type: 01 and 1 are different categories, but the same number.
     private string WriteValue(Syntax column, Syntax value)
     {
         if (!column.IsName)
@@ -209,7 +210,8 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         ("Surv", [var start, var time, var status]) =>
             $"survival (start {Write(start)}, time {Write(time)}, event {Write(status)})",
         ("cut", _) when WriteCut(call) is { } intervals => intervals,
-        var (name, _) when Functions.TryGetValue(name, out var words) => $"{words} ({WriteArguments(call)})",
+        var (name, _) when Functions.TryGetValue(name, out var description) =>
+            $"{description} ({WriteArguments(call)})",
         var (name, _) => $"{name}({WriteArguments(call)})",
     };
 
@@ -219,8 +221,9 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
             $"{Write(input)}, missing unless one of {WriteList(levels, WriteLevel)}",
         "relevel" when Match(call, "x", "ref") is [{ } input, { } first] =>
             $"{Write(input)}, with the reference {WriteLevel(first)}",
-        "ns" when Match(call, "x", "knots", "Boundary.knots") is [{ } input, { } knots, { } ends] =>
-            $"{WriteColumn(input)}, with knots {WriteList(knots, WriteNumber)} within {WriteList(ends, WriteNumber)}",
+        "ns" when Match(call, "x", "knots", "Boundary.knots") is [{ } input, { } knots, { } boundaryKnots] =>
+            $"{WriteColumn(input)}, with knots {WriteList(knots, WriteNumber)} "
+                + $"within {WriteList(boundaryKnots, WriteNumber)}",
         _ => string.Join(", ", call.Arguments.Select(Write)),
     };
 

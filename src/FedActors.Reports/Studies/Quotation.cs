@@ -4,8 +4,8 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Reports.Studies;
 
-/// <summary>Marks the texts of a researcher. Each stands in straight quotes, and cannot close them. So it cannot pass
-/// for a sentence of the node, or for a label of the hospital, which has curly quotes.</summary>
+/// <summary>Quotes text that a researcher wrote. The text is put in straight quotes and escaped, so it cannot be
+/// mistaken for a statement of the node, or for a hospital's label, which has curly quotes.</summary>
 public static class Quotation
 {
     /// <summary>The rule, for an officer.</summary>
@@ -14,16 +14,16 @@ public static class Quotation
 
     private const string DoubleQuotes = "\"“”„‟″‶ʺˮ˝＂〃〝〞〟❝❞״";
 
-    /// <summary>A name, a label or a value. An unusual character appears as its code, so different texts stay
-    /// different.</summary>
+    /// <summary>Quotes a name, label or value. Unusual characters are shown as escape codes, so that different texts
+    /// look different.</summary>
     public static string Quote(string text)
     {
         var quoted = new StringBuilder("\"");
         var previous = ' ';
-        foreach (var letter in text)
+        foreach (var character in text)
         {
-            quoted.Append(IsPlain(letter, previous) ? $"{letter}" : $"\\u{(int)letter:X4}");
-            previous = letter;
+            quoted.Append(IsPlain(character, previous) ? $"{character}" : $"\\u{(int)character:X4}");
+            previous = character;
         }
         return quoted.Append('"').ToString();
     }
@@ -36,15 +36,15 @@ public static class Quotation
 
     /// <summary>A clean text without double quotes.</summary>
     public static string RemoveQuotes(string text) =>
-        string.Concat(PageSection.Clean(text).Select(letter => DoubleQuotes.Contains(letter) ? '\'' : letter));
+        string.Concat(PageSection.Clean(text).Select(character => DoubleQuotes.Contains(character) ? '\'' : character));
 
-    private static bool IsPlain(char letter, char previous) => letter switch
+    private static bool IsPlain(char character, char previous) => character switch
     {
         '"' or '\\' or '`' => false,
         // A page shows two spaces as one, and two apostrophes look like a quote.
-        ' ' or '\'' => letter != previous,
+        ' ' or '\'' => character != previous,
         > ' ' and <= '~' or '°' => true,
-        _ => char.GetUnicodeCategory(letter) is UnicodeCategory.UppercaseLetter or UnicodeCategory.LowercaseLetter
+        _ => char.GetUnicodeCategory(character) is UnicodeCategory.UppercaseLetter or UnicodeCategory.LowercaseLetter
             or UnicodeCategory.OtherLetter or UnicodeCategory.OtherNumber or UnicodeCategory.MathSymbol
             or UnicodeCategory.DashPunctuation,
     };

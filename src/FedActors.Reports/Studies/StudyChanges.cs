@@ -17,9 +17,9 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
 
     private static IEnumerable<Fact> Name(string name, string text) => text is "" or "." ? [] : [new Fact(name, text)];
 
-    private static IEnumerable<Fact> Compare(string name, string old, string now) => old == now
+    private static IEnumerable<Fact> Compare(string name, string previous, string current) => previous == current
         ? []
-        : [new Fact(name, $"Now {Say(now)}. Before: {Say(old)}.")];
+        : [new Fact(name, $"Now {Say(current)}. Before: {Say(previous)}.")];
 
     private static string Say(string text) => text.Length == 0 ? "none" : Quotation.QuoteProse(text);
 
@@ -29,7 +29,8 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
     private static string Describe(ExploratoryJobs explore) =>
         explore.Jobs == 0 ? "" : $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
 
-    // No pattern covers the hospital.
+    // Returns the plan's columns that the other plan does not cover. The column hospital is a special case, because no
+    // pattern covers it.
     private static IEnumerable<string> ListBeyond(StudyPlan plan, StudyPlan other) => plan.Columns.Where(
         column => (plan with { Columns = [column] }).ListsHospital() ? !other.ListsHospital() : !other.Covers(column));
 
@@ -53,21 +54,21 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
     private IEnumerable<Fact> DescribeJob(StudyJob job)
     {
         var name = job.Job.ShortName;
-        if (before.Planned.FirstOrDefault(one => one.Job.ShortName == name) is not { } old)
+        if (before.Planned.FirstOrDefault(one => one.Job.ShortName == name) is not { } previous)
             return [Mark("New job", after.Describe(job))];
-        var oldParts = before.ListParts(old);
+        var oldParts = before.ListParts(previous);
         var newParts = after.ListParts(job);
         var added = string.Join(' ', newParts.Except(oldParts));
         var removed = string.Join(' ', oldParts.Except(newParts));
-        var kept = string.Join(' ', newParts.Intersect(oldParts));
-        var isAlike = added.Length == 0 && removed.Length == 0;
+        var unchanged = string.Join(' ', newParts.Intersect(oldParts));
+        var isEquivalent = added.Length == 0 && removed.Length == 0;
         return
         [
             new("Changed job",
-                isAlike ? $"{name}. Only its spelling, its declarations or the minimum count differ." : name),
+                isEquivalent ? $"{name}. Only its spelling, its declarations or the minimum count differ." : name),
             .. Name("It now has", added),
             .. Name("It no longer has", removed),
-            .. Name("It still has", kept),
+            .. Name("It still has", unchanged),
         ];
     }
 

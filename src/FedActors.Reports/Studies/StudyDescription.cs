@@ -26,14 +26,15 @@ public sealed class StudyDescription(
 
     public AccessLevelText Access => access;
 
-    /// <summary>Names a person for people. The default is the name in the federation.</summary>
+    /// <summary>Returns a person's display name. The default is the person's name in the federation.</summary>
     public Func<string, string> NamePerson { get; init; } = name => name;
 
     private ColumnLabels Labels => field ??= new(dictionary);
 
     private ExpressionDescriber Words => field ??= new ExpressionDescriber(Labels, dictionary).Add(plan.Variables);
 
-    /// <summary>The whole decision, for one screen.</summary>
+    /// <summary>Summarises the facts that the data officer's decision depends on, short enough for one
+    /// screen.</summary>
     /// <param name="patients">Says whose data the study gets, in a sentence.</param>
     public IEnumerable<Fact> Summarise(string patients)
     {
@@ -70,14 +71,14 @@ public sealed class StudyDescription(
         var names = new List<string>();
         foreach (var column in columns)
         {
-            var single = plan with { Columns = [column] };
-            var declared = dictionary.Entries.Where(entry => single.Covers(entry.Name)).ToList();
+            var singleColumnPlan = plan with { Columns = [column] };
+            var declared = dictionary.Entries.Where(entry => singleColumnPlan.Covers(entry.Name)).ToList();
             names.AddRange(declared.Select(Labels.Name));
             if (column.EndsWith('*'))
                 names.Add(column == "*"
                     ? "each column that the dictionary gains"
                     : $"each column that fits {Quotation.Quote(column)}");
-            else if (single.ListsHospital())
+            else if (singleColumnPlan.ListsHospital())
                 names.Add("the hospital's name");
             else if (declared.Count == 0)
                 names.Add(dictionary.Find(column) is null
@@ -102,21 +103,21 @@ public sealed class StudyDescription(
     public List<string> ListParts(StudyJob job)
     {
         var settings = job.Job.Settings;
-        var words = (Words with { Declared = job.Job.Columns, Scope = [] }).Add(settings.Variables);
+        var describer = (Words with { Declared = job.Job.Columns, Scope = [] }).Add(settings.Variables);
         var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}");
         var facts = new List<Fact>();
         if (settings.Population is { } population)
-            facts.Add(words.DefinePopulation(population));
+            facts.Add(describer.DefinePopulation(population));
         if (settings.Where.Length > 0)
-            facts.Add(new("Filter", $"only the patients for whom {words.Write(settings.Where)}."));
+            facts.Add(new("Filter", $"only the patients for whom {describer.Write(settings.Where)}."));
         if (job.Run.Model is ITableModel { Facts: { Network: not null } model })
-            facts.AddRange(DescribeNetwork(model, words));
+            facts.AddRange(DescribeNetwork(model, describer));
         if (job.Run.Model is ITableModel { Facts: { Script: not null, Layout: var layout } })
             facts.Add(new("Weights", $"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}."));
-        var changed = new ChangedSettings(words).List(job.Job, analyses.Find(settings.Analysis)!);
-        facts.AddRange(changed.Select(setting => setting with { Text = $"{setting.Text}." }));
+        var changedSettings = new ChangedSettings(describer).List(job.Job, analyses.Find(settings.Analysis)!);
+        facts.AddRange(changedSettings.Select(setting => setting with { Text = $"{setting.Text}." }));
         facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
-        facts.AddRange(settings.Variables.Select(words.Define));
+        facts.AddRange(settings.Variables.Select(describer.Define));
         var sentences = work.Select(one => $"{ResultText.Capital(one)}.");
         return [.. sentences, .. facts.Select(one => $"{one.Name}: {one.Text}")];
     }
@@ -136,7 +137,7 @@ public sealed class StudyDescription(
     public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
         $"{ResultText.Capital(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
 
-    private static IEnumerable<Fact> DescribeNetwork(ModelMetadata model, ExpressionDescriber words)
+    private static IEnumerable<Fact> DescribeNetwork(ModelMetadata model, ExpressionDescriber describer)
     {
         var network = model.Network!;
         if (!network.Images.IsEmpty)
@@ -157,7 +158,7 @@ public sealed class StudyDescription(
         {
             var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
             var window = image.FindWindow() is var (low, high) ? $", in the window from {low} to {high}" : "";
-            return $"{words.Name(image.Column)}, as {size}{window}";
+            return $"{describer.Name(image.Column)}, as {size}{window}";
         }
     }
 

@@ -7,7 +7,7 @@ namespace FedActors.Reports.TableOne;
 /// <summary>The Table 1 of a description or a training: all patients, each group, and the tests.</summary>
 internal sealed class DescriptionTable
 {
-    // A mean that lies so many standard deviations from the median describes no typical patient.
+    // A variable counts as skewed if its mean is more than this many standard deviations from its median.
     private const double MaxSkew = 0.2;
 
     // More columns do not fit into a title.
@@ -31,7 +31,7 @@ internal sealed class DescriptionTable
     // The tests of a trained model belong to its fit, and not to this table.
     private bool HasTests => !_isBrief && _result.Tests is not null && DifferenceRow.Table.IsIn(_result);
 
-    // Of all patients, and of each group.
+    // The number of patients overall, followed by that of each group.
     private double[] Sizes => [.. _patients.Figures];
 
     public static TextTable Write(JobResult result) => new DescriptionTable(result, isBrief: false).Write();
@@ -89,12 +89,12 @@ internal sealed class DescriptionTable
 
     private void AddYesOrNo(string column, string title)
     {
-        var known = Sizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
+        var nonMissing = Sizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
         // The difference of two rounded counts is not the denominator of the share.
         if (_result.MinimumCount > 1 || (_isBrief && ReadOverall(column, "missing") == 0))
             _rows.AddShares(title, ReadShares(column, "yes"));
         else
-            _rows.AddFractions(title, ReadShares(column, "yes"), known);
+            _rows.AddFractions(title, ReadShares(column, "yes"), nonMissing);
         AddTest(column, FindDifference(column), "Fisher", "chi-square");
     }
 
@@ -119,28 +119,28 @@ internal sealed class DescriptionTable
         if (_isBrief || !_byColumn[name].Any(row => row.Statistic == "median"))
             return;
         AddMedians(name, "  ");
-        AddTest(name, difference: "", "Kruskal-Wallis");
+        AddTest(name, smd: "", "Kruskal-Wallis");
     }
 
-    private void AddMedians(string name, string lead)
+    private void AddMedians(string name, string prefix)
     {
         var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
             .Select(one => new Quartiles(one.First, one.Second, one.Third));
-        _rows.AddMedians(lead, [.. quartiles], ReadOverall(name, "deviation"));
+        _rows.AddMedians(prefix, [.. quartiles], ReadOverall(name, "deviation"));
     }
 
     private bool IsSkewed(string name) =>
         Math.Abs(ReadOverall(name, "mean") - ReadOverall(name, "median")) > MaxSkew * ReadOverall(name, "deviation");
 
     // Adds the first of these tests that the result has.
-    private void AddTest(string column, string difference, params string[] names)
+    private void AddTest(string column, string smd, params string[] names)
     {
         var tests = _isBrief ? [] : _result.Tests ?? [];
         foreach (var name in names)
         {
-            if (tests.FirstOrDefault(test => test.Name == $"{column}: {name}") is not { } found)
+            if (tests.FirstOrDefault(test => test.Name == $"{column}: {name}") is not { } matchingTest)
                 continue;
-            _rows.Extend(1 + Sizes.Length, [ResultText.PValue(found.P), name, difference]);
+            _rows.Extend(1 + Sizes.Length, [ResultText.PValue(matchingTest.P), name, smd]);
             return;
         }
     }

@@ -19,7 +19,7 @@ public sealed class HospitalsTable
     private HospitalsTable(PatientRecords[] groups) => _groups = groups;
 
     /// <summary>Describes the records that train or test the model. With many hospitals, only all together.</summary>
-    /// <param name="target">What the target's column tells, in words; empty for the column's name.</param>
+    /// <param name="target">The label of the target column; empty to use the column's name.</param>
     public static TextTable Write(Cohort cohort, ModelDesign design, string target)
     {
         var groups = ListGroups(cohort, design);
@@ -27,16 +27,16 @@ public sealed class HospitalsTable
         var kind = design.Target.Kind == OutcomeKind.Class ? ColumnType.Category : ColumnType.Number;
         foreach (var column in design.Target.Columns)
         {
-            var hasWords = column == design.Target.Name && target.Length > 0;
-            table.Add(new DeclaredColumn(column, kind), hasWords ? target : column);
+            var hasLabel = column == design.Target.Name && target.Length > 0;
+            table.Add(new DeclaredColumn(column, kind), hasLabel ? target : column);
         }
         foreach (var input in design.Columns.Take(MaxInputs))
             table.Add(input, input.Name);
         var note = $"Only a simulation has this table. Its counts are exact. {TableOneRows.Legend}";
         if (design.Columns.Length > MaxInputs)
             note += $" Columns that are not in this table: {ResultText.Count(design.Columns.Length - MaxInputs)}.";
-        var heads = groups.Zip(table._groups, (group, records) => table._rows.NameGroup(group.Name, records.Count));
-        return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", heads) with { Note = note };
+        var headers = groups.Zip(table._groups, (group, records) => table._rows.NameGroup(group.Name, records.Count));
+        return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", headers) with { Note = note };
     }
 
     private static List<Group> ListGroups(Cohort cohort, ModelDesign design)
@@ -46,8 +46,8 @@ public sealed class HospitalsTable
                 $"{one.Hospital}", [one.Train.Usable(design), one.Validation.Usable(design), one.Test.Usable(design)]))
             .Append(new Group("test only", [cohort.OfNoHospital.Usable(design)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
-        var all = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
-        return hospitals.Count <= MaxHospitals + 1 ? [all, .. hospitals] : [all];
+        var allPatients = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
+        return hospitals.Count <= MaxHospitals + 1 ? [allPatients, .. hospitals] : [allPatients];
     }
 
     private void Add(DeclaredColumn input, string name)
@@ -55,14 +55,14 @@ public sealed class HospitalsTable
         var table = _groups[0].Table;
         var column = table.Find(input.Name)!;
         var isCategory = input.Type == ColumnType.Category;
-        var known = Array.ConvertAll(_groups, records => CountPatients(records, HasValue));
+        var nonMissingCounts = Array.ConvertAll(_groups, records => CountPatients(records, HasValue));
         if (isCategory)
-            AddCategory(name, column, known);
+            AddCategory(name, column, nonMissingCounts);
         else if (Enumerable.Range(0, table.Rows).All(row => column.IsMissing(row) || column.Number(row) is 0 or 1))
-            _rows.AddShares(name, CountShares(row => ReadNumber(row) == 1, known));
+            _rows.AddShares(name, CountShares(row => ReadNumber(row) == 1, nonMissingCounts));
         else
-            _rows.AddMeans(TableOneRows.NameWithUnit(name, input.Unit), [.. _groups.Select(Measure)]);
-        double[] missing = [.. _groups.Zip(known, (records, count) => (double)records.Count - count)];
+            _rows.AddMeans(TableOneRows.NameWithUnit(name, input.Unit), [.. _groups.Select(Summarise)]);
+        double[] missing = [.. _groups.Zip(nonMissingCounts, (records, count) => (double)records.Count - count)];
         if (missing.Any(count => count > 0))
             _rows.AddMissing(missing);
 
@@ -70,10 +70,10 @@ public sealed class HospitalsTable
 
         bool HasValue(int row) => isCategory ? !column.IsMissing(row) : !double.IsNaN(ReadNumber(row));
 
-        MeanAndDeviation Measure(PatientRecords records) => ComputeMean(records.Rows.Select(ReadNumber));
+        MeanAndDeviation Summarise(PatientRecords records) => ComputeMean(records.Rows.Select(ReadNumber));
     }
 
-    private void AddCategory(string name, Column column, int[] known)
+    private void AddCategory(string name, Column column, int[] nonMissingCounts)
     {
         var values = _groups[0].Rows.Where(row => !column.IsMissing(row)).CountBy(ReadValue)
             .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Select(pair => pair.Key).ToList();
@@ -81,19 +81,20 @@ public sealed class HospitalsTable
         if (values.Count == 2)
         {
             var rarer = values.Last();
-            _rows.AddShares($"{name}: {Name(rarer)}", CountShares(row => ReadValue(row) == rarer, known));
+            _rows.AddShares($"{name}: {Name(rarer)}", CountShares(row => ReadValue(row) == rarer, nonMissingCounts));
             return;
         }
         _rows.AddCategory(name);
-        // A last single value takes no more room than the word "others".
+        // Do not collapse a single remaining value into "others", because that saves no row.
         var shown = values.Count <= MaxValues + 1 ? values : values[..MaxValues];
         // Grades and stages have an order.
         var ordered = shown.OrderBy(value => Column.NumberOf(Name(value)))
             .ThenBy(Name, StringComparer.OrdinalIgnoreCase);
         foreach (var value in ordered)
-            _rows.AddValue(Name(value), CountShares(row => ReadValue(row) == value, known));
+            _rows.AddValue(Name(value), CountShares(row => ReadValue(row) == value, nonMissingCounts));
         if (shown.Count < values.Count)
-            _rows.AddValue($"{ResultText.Count(values.Count - shown.Count)} others", CountShares(IsOther, known));
+            _rows.AddValue(
+                $"{ResultText.Count(values.Count - shown.Count)} others", CountShares(IsOther, nonMissingCounts));
 
         bool IsOther(int row) => !column.IsMissing(row) && !shown.Contains(ReadValue(row));
 
@@ -103,18 +104,18 @@ public sealed class HospitalsTable
             column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture);
     }
 
-    private IEnumerable<CountAndShare> CountShares(Func<int, bool> fits, int[] known) =>
-        _groups.Select(records => CountPatients(records, fits))
-            .Zip(known, (count, total) => new CountAndShare(count, (double)count / total));
+    private IEnumerable<CountAndShare> CountShares(Func<int, bool> predicate, int[] nonMissingCounts) =>
+        _groups.Select(records => CountPatients(records, predicate))
+            .Zip(nonMissingCounts, (count, total) => new CountAndShare(count, (double)count / total));
 
     // The patients with at least one row that fits. The rows of a patient are adjacent.
-    private static int CountPatients(PatientRecords records, Func<int, bool> fits)
+    private static int CountPatients(PatientRecords records, Func<int, bool> predicate)
     {
         var count = 0;
         var lastCounted = -1;
         for (var i = 0; i < records.Rows.Length; i++)
         {
-            if (records.Patients[i] == lastCounted || !fits(records.Rows[i]))
+            if (records.Patients[i] == lastCounted || !predicate(records.Rows[i]))
                 continue;
             count++;
             lastCounted = records.Patients[i];
@@ -127,17 +128,17 @@ public sealed class HospitalsTable
     {
         var count = 0;
         var mean = 0.0;
-        var squares = 0.0;
+        var sumOfSquares = 0.0;
         foreach (var value in values.Where(value => !double.IsNaN(value)))
         {
             count++;
-            var change = value - mean;
-            mean += change / count;
-            squares += change * (value - mean);
+            var delta = value - mean;
+            mean += delta / count;
+            sumOfSquares += delta * (value - mean);
         }
         if (count == 0)
             return new MeanAndDeviation(double.NaN, double.NaN);
-        return new MeanAndDeviation(mean, Math.Sqrt(squares / Math.Max(1, count - 1)));
+        return new MeanAndDeviation(mean, Math.Sqrt(sumOfSquares / Math.Max(1, count - 1)));
     }
 
     private sealed record Group(string Name, PatientRecords[] Parts);

@@ -15,16 +15,18 @@ namespace FedActors.Reports.Word;
 /// <summary>One of our figures as a picture for Word.</summary>
 internal sealed partial class EmfImage
 {
-    // EMF has only whole coordinates, so a pixel has several units.
+    // EMF coordinates are integers, so each pixel is divided into several logical units.
     private const int Units = 10;
 
     // In pixels. A text may reach a little beyond the figure's box.
     private const int Border = 6;
 
     private const int FontSize = 13, Pen = 1, Brush = 2, Font = 3;
+    // Stock objects have the highest bit set: NULL_BRUSH, NULL_PEN and SYSTEM_FONT.
     private const int NoBrush = int.MinValue + 5, NoPen = int.MinValue + 8, SystemFont = int.MinValue + 13;
 
-    // Of Arial, from the space to the tilde, in thousandths of the font's size. EMF places each letter itself.
+    // The widths of Arial's characters from space to tilde, in thousandths of the font size. EMF needs the advance of
+    // each character.
     private static readonly int[] LetterWidths =
     [
         278, 278, 355, 556, 556, 889, 667, 191, 333, 333, 389, 584, 278, 333, 278, 278, 556, 556, 556, 556, 556, 556,
@@ -44,14 +46,15 @@ internal sealed partial class EmfImage
         var root = XElement.Parse(Forbidden().Replace(svg, " "));
         var elements = root.Descendants().ToLookup(element => element.Name.LocalName);
         _style = new SvgStyle(elements["style"].Single().Value);
-        var box = new Queue<string>(root.Attribute("viewBox")!.Value.Split(' ').Skip(2));
-        Width = Read(box.Dequeue()) + 2 * Border;
-        Height = Read(box.Dequeue()) + 2 * Border;
+        var viewBoxSize = new Queue<string>(root.Attribute("viewBox")!.Value.Split(' ').Skip(2));
+        Width = Read(viewBoxSize.Dequeue()) + 2 * Border;
+        Height = Read(viewBoxSize.Dequeue()) + 2 * Border;
 
-        Add(Record.SetMapMode, 8);                                              // any scale
+        const int AnisotropicMapMode = 8, TransparentBackground = 1;
+        Add(Record.SetMapMode, AnisotropicMapMode);
         Add(Record.SetWindowExtent, Scale(Width), Scale(Height));
         Add(Record.SetViewportExtent, (int)Width, (int)Height);
-        Add(Record.SetBackgroundMode, 1);                                       // transparent
+        Add(Record.SetBackgroundMode, TransparentBackground);
         var paths = elements["path"].ToLookup(path => _style.Find(path, "fill-opacity") is not null);
         DrawBands([.. paths[true]]);
         foreach (var path in paths[false])
@@ -60,7 +63,8 @@ internal sealed partial class EmfImage
             DrawDot(circle);
         foreach (var text in elements["text"].Where(text => text.Value.Length > 0))
             DrawText(text);
-        Add(Record.End, 0, 16, 20);
+        const int PaletteEntries = 0, PaletteOffset = 16, EndRecordSize = 20;
+        Add(Record.End, PaletteEntries, PaletteOffset, EndRecordSize);
     }
 
     private enum Record
@@ -100,8 +104,11 @@ internal sealed partial class EmfImage
         // The frame is in hundredths of a millimetre. The device has 96 pixels to the inch.
         int[] words =
         [
-            (int)Record.Header, HeaderSize, .. Bounds, 0, 0, (int)(Width * 2540 / 96), (int)(Height * 2540 / 96),
-            Signature, Version, size, _records.Count + 1, Handles, 0, 0, 0, 1920, 1920, 508, 508,
+            (int)Record.Header, HeaderSize, .. Bounds,
+            0, 0, (int)(Width * 2540 / 96), (int)(Height * 2540 / 96), // frame
+            Signature, Version, size, _records.Count + 1, Handles,
+            0, 0, 0, // no description and no palette
+            1920, 1920, 508, 508, // the reference device, in pixels and in millimetres
             .. _records.SelectMany(record => record),
         ];
         return MemoryMarshal.AsBytes(words.AsSpan()).ToArray();
@@ -131,22 +138,22 @@ internal sealed partial class EmfImage
         _ => char.IsUpper(letter) ? 722 : 584,
     };
 
-    // Each move begins a line of its own.
+    // Parses an SVG path into polylines. Each move command starts a new polyline.
     private static List<List<PlotPoint>> Trace(XElement path)
     {
         var lines = new List<List<PlotPoint>>();
-        var at = new PlotPoint(0, 0);
+        var position = new PlotPoint(0, 0);
         foreach (Match step in Step().Matches(path.Attribute("d")!.Value))
         {
             var command = step.Value[0];
             var numbers = new Queue<double>(step.Groups[1].Captures.Select(number => Read(number.Value)));
-            var origin = char.IsLower(command) ? at : new PlotPoint(0, 0);
-            var x = command is 'V' or 'v' ? at.X : origin.X + numbers.Dequeue();
-            var y = command is 'H' or 'h' ? at.Y : origin.Y + numbers.Dequeue();
-            at = new PlotPoint(x, y);
+            var origin = char.IsLower(command) ? position : new PlotPoint(0, 0);
+            var x = command is 'V' or 'v' ? position.X : origin.X + numbers.Dequeue();
+            var y = command is 'H' or 'h' ? position.Y : origin.Y + numbers.Dequeue();
+            position = new PlotPoint(x, y);
             if (command is 'M' or 'm')
                 lines.Add([]);
-            lines[^1].Add(at);
+            lines[^1].Add(position);
         }
         return lines;
     }
@@ -164,11 +171,11 @@ internal sealed partial class EmfImage
         return channels.Select((channel, k) => (int)(255 - opacity * (255 - channel)) << 8 * k).Sum();
     }
 
-    private void Use(int handle, int stock, Action draw)
+    private void Use(int handle, int stockObject, Action draw)
     {
         Add(Record.SelectObject, handle);
         draw();
-        Add(Record.SelectObject, stock);
+        Add(Record.SelectObject, stockObject);
         Add(Record.DeleteObject, handle);
     }
 
@@ -189,6 +196,8 @@ internal sealed partial class EmfImage
             > MaxDotLength => 1,
             _ => 2,
         };
+        // EMR_EXTCREATEPEN: handle, four fields of an absent bitmap, style, width, solid brush, colour, hatch, and no
+        // custom dashes.
         Add(Record.CreatePen, Pen, 0, 0, 0, 0, WithWidthAndFlatEnds + pattern, Scale(width), 0, colour, 0, 0, 0);
         Use(Pen, NoPen, () =>
         {
@@ -244,7 +253,10 @@ internal sealed partial class EmfImage
 
         Add(Record.SetTextAlign, OnBaseline);
         Add(Record.SetTextColour, ReadColour(element, "fill"));
+        // LogFont: height, width, escapement, orientation, weight, character set, quality and face name.
         Add(Record.CreateFont,
+        // EMR_EXTTEXTOUTW: bounds, graphics mode, two scales, position, length and offset of the text, options, an
+        // empty clipping rectangle, and the offset of the advances.
             [Font, -Scale(FontSize), 0, 0, 0, isBold ? 700 : 400, AnyCharacters, 0, .. Pack("Arial", words: 73)]);
         Use(Font, SystemFont, () => Add(Record.Text,
         [
@@ -253,9 +265,11 @@ internal sealed partial class EmfImage
         ]));
     }
 
+    // An SVG path command with its numbers: M10,20 or h-3.5.
     [GeneratedRegex(@"[MLHVmlhv](?:[ ,]*(-?[\d.]+))+")]
     private static partial Regex Step();
 
+    // A reference to a control character or a non-character: &#x1B; or &#xFFFE;.
     [GeneratedRegex(@"&#x(1?[0-9A-F]|FFF[EF]);")]
     private static partial Regex Forbidden();
 }

@@ -7,6 +7,7 @@ namespace FedActors.Reports.Word;
 /// <summary>The style sheet of one of our figures. Its selectors have only a tag and classes.</summary>
 internal sealed partial class SvgStyle(string sheet)
 {
+    // One rule for each selector and declaration, sorted by ascending specificity.
     private readonly List<Rule> _rules =
     [
         .. from Match block in Block().Matches(Comment().Replace(sheet, ""))
@@ -34,9 +35,11 @@ internal sealed partial class SvgStyle(string sheet)
         .. (Find(element, property)?.Split(' ') ?? []).Select(text => double.Parse(text, CultureInfo.InvariantCulture)),
     ];
 
+    // A CSS rule: "path.band, .dot { fill: #123456; }". Group 1 is the selectors, and group 2 the declarations.
     [GeneratedRegex(@"([^{}]+)\{([^}]*)\}")]
     private static partial Regex Block();
 
+    // A CSS comment: /* text */.
     [GeneratedRegex(@"/\*.*?\*/", RegexOptions.Singleline)]
     private static partial Regex Comment();
 

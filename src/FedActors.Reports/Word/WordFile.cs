@@ -11,17 +11,17 @@ namespace FedActors.Reports.Word;
 /// <summary>An editable Word document on A4, with plain styles.</summary>
 public sealed class WordFile
 {
-    // In twentieths of a point.
+    // Lengths are in twips, which are twentieths of a point.
     private const int PageWidth = 11_906;
     private const int PageHeight = 16_838;
     private const int Margin = 1134;
     private const int TextWidth = PageWidth - 2 * Margin;
     private const int NameWidth = 2500;
 
-    // It leaves room for the caption.
+    // Leaves room for the caption below the figure.
     private const int FigureHeight = PageHeight - 2 * Margin - 1100;
 
-    // A pixel of a figure is at most so wide. Pictures have their size in English metric units (EMU).
+    // Limits how far a figure is enlarged. Word measures pictures in English metric units (EMU).
     private const int Pixel = 12, EmuPerTwentieth = 635;
 
     // A longer table may go on over the end of a page.
@@ -90,14 +90,14 @@ public sealed class WordFile
         {
             _body.Append(WriteParagraph(index == 0 ? table.Title : $"{table.Title} (continued)", CaptionStyle));
             var widths = ChooseWidths(part);
-            var written = BeginTable(widths, hasInnerRules: false);
-            written.Append(WriteFigures([.. part.Head], widths, isHead: true, keepsNext: true));
+            var wordTable = BeginTable(widths, hasInnerRules: false);
+            wordTable.Append(WriteFigures([.. part.Head], widths, isHeader: true, keepsNext: true));
             foreach (var row in part.Rows)
             {
                 var keepsNext = part.Rows.Length <= MaxRowsTogether || !row[0].StartsWith(' ');
-                written.Append(WriteFigures(row, widths, isHead: false, keepsNext));
+                wordTable.Append(WriteFigures(row, widths, isHeader: false, keepsNext));
             }
-            _body.Append(written);
+            _body.Append(wordTable);
         }
         _body.Append(WriteParagraph(table.Note, NoteStyle));
     }
@@ -174,35 +174,37 @@ public sealed class WordFile
     // take several lines.
     private static int[] ChooseWidths(TextTable table)
     {
-        const int Letter = 88, Padding = 260;
+        const int CharacterWidth = 88, Padding = 260;
         var columns = table.Head.Select((head, k) => table.Rows.Select(row => row[k]).Append(head).ToList()).ToList();
-        var min = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureUnbroken));
+        var minWidths = columns.ConvertAll(cells => Padding + CharacterWidth * cells.Max(MeasureUnbroken));
         // In a table that is too wide, an interval may break, but no number or word.
-        if (min.Sum() > TextWidth)
-            min = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureLongestWord));
-        var wanted = columns.Zip(min, (cells, own) => 2 * Padding + Letter * cells.Max(cell => cell.Length) - own);
-        var room = Math.Max(0, TextWidth - min.Sum());
-        var widths = min.Zip(wanted, (own, more) => own + (double)room * more / wanted.Sum()).ToList();
+        if (minWidths.Sum() > TextWidth)
+            minWidths = columns.ConvertAll(cells => Padding + CharacterWidth * cells.Max(MeasureLongestWord));
+        var extraWidths = columns.Zip(
+            minWidths, (cells, minWidth) => 2 * Padding + CharacterWidth * cells.Max(cell => cell.Length) - minWidth);
+        var spareWidth = Math.Max(0, TextWidth - minWidths.Sum());
+        var widths = minWidths.Zip(
+            extraWidths, (minWidth, extra) => minWidth + (double)spareWidth * extra / extraWidths.Sum()).ToList();
         return [.. widths.Select(width => (int)(width * TextWidth / widths.Sum()))];
     }
 
     private static int MeasureUnbroken(string cell)
     {
-        var isFigure = !cell.Replace(" to ", "").Any(char.IsLetter);
-        return isFigure ? cell.Length : MeasureLongestWord(cell);
+        var isNumeric = !cell.Replace(" to ", "").Any(char.IsLetter);
+        return isNumeric ? cell.Length : MeasureLongestWord(cell);
     }
 
     // Letters are wider than digits.
     private static int MeasureLongestWord(string cell) => Join(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
 
-    // Signs stay on their number's line.
+    // Uses non-breaking spaces to keep signs such as % and < on the same line as their number.
     private static string Join(string text) => PageSection.Clean(text)
         .Replace(" %", "\u00a0%").Replace("< ", "<\u00a0").Replace("(n = ", "(n\u00a0=\u00a0")
         .Replace("% CI)", "%\u00a0CI)");
 
-    private static TableRow WriteFigures(string[] cells, int[] widths, bool isHead, bool keepsNext)
+    private static TableRow WriteFigures(string[] cells, int[] widths, bool isHeader, bool keepsNext)
     {
-        var row = new TableRow(new TableRowProperties(isHead ? new TableHeader() : new CantSplit()));
+        var row = new TableRow(new TableRowProperties(isHeader ? new TableHeader() : new CantSplit()));
         foreach (var (column, text) in cells.Index())
         {
             var paragraph = WriteParagraph(text, CellStyle);
@@ -212,7 +214,7 @@ public sealed class WordFile
             if (column > 0)
                 paragraph.ParagraphProperties.Justification = new Justification { Val = JustificationValues.Right };
             var properties = new TableCellProperties(Measure<TableCellWidth>(widths[column]));
-            if (isHead)
+            if (isHeader)
             {
                 paragraph.GetFirstChild<Run>()!.RunProperties = new RunProperties(new Bold());
                 properties.Append(new TableCellBorders(Rule<BottomBorder>()));

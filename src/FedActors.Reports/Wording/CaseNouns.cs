@@ -15,7 +15,8 @@ public sealed record CaseNouns(string Positive, string Plural, string Case)
     /// <summary>For a job about the time until an event.</summary>
     public static CaseNouns NeutralSurvival { get; } = new("event", "events", "patients");
 
-    /// <summary>The words of a story. Where it has none, the label of the model's target names the outcome.</summary>
+    /// <summary>Takes the nouns from the dataset's description. If it has none, the label of the model's target names
+    /// the outcome.</summary>
     /// <param name="model">Null if the job trains none.</param>
     /// <param name="label">Gives the dictionary's label of a column, or else its name.</param>
     public static CaseNouns Choose(DataDescription description, ModelMetadata? model, Func<string, string> label)

@@ -46,7 +46,7 @@ public static class ResultText
     public static string WriteDropped(this JobResult result) =>
         $"{Count(result.Patients?.Dropped)} ± {Count(2 * result.Patients?.DroppedNoise)}";
 
-    /// <summary>The patients of the hospitals' test, with "about" if their count is noisy or rounded.</summary>
+    /// <summary>Formats the number of evaluated patients, with "about" if the count is noisy or rounded.</summary>
     public static string WriteTested(this JobResult result)
     {
         var patients = result.Evaluation?.Patients ?? PublishedCount.Hidden;
@@ -55,7 +55,7 @@ public static class ResultText
         return qualifier + result.WriteCount(patients);
     }
 
-    /// <summary>The note of a table with counts, and then how these were rounded.</summary>
+    /// <summary>Appends the explanation of how small counts were rounded to a table's note.</summary>
     public static string ExplainCounts(this JobResult result, string note = "") =>
         $"{note} {result.SmallCounts.Explanation}".Trim();
 
@@ -65,8 +65,8 @@ public static class ResultText
     /// <summary>Such as "a, b and c"; empty without an item.</summary>
     public static string Enumerate<T>(IEnumerable<T> items)
     {
-        var all = items.ToList();
-        return all.Count < 2 ? string.Concat(all) : $"{string.Join(", ", all[..^1])} and {all[^1]}";
+        var list = items.ToList();
+        return list.Count < 2 ? string.Concat(list) : $"{string.Join(", ", list[..^1])} and {list[^1]}";
     }
 
     /// <summary>The text with a capital first letter, unless it begins with a name such as eGFR, p53 or β-blocker.
@@ -96,10 +96,11 @@ public static class ResultText
     {
         if (!double.IsFinite(value))
             return None;
-        var size = value == 0 ? 0 : (int)Math.Floor(Math.Log10(Math.Abs(value)));
-        return size < -4 || size > 9
+        var exponent = value == 0 ? 0 : (int)Math.Floor(Math.Log10(Math.Abs(value)));
+        return exponent < -4 || exponent > 9
             ? NumberText.Of(value, digits)
-            : value.ToString("#,0." + new string('#', Math.Max(0, digits - 1 - size)), CultureInfo.InvariantCulture);
+            : value.ToString(
+                "#,0." + new string('#', Math.Max(0, digits - 1 - exponent)), CultureInfo.InvariantCulture);
     }
 
     /// <summary>Three decimals. A few hundred patients do not justify more.</summary>
@@ -120,42 +121,44 @@ public static class ResultText
         ? "< 0.001"
         : p.ToString(p < 0.0995 ? "0.000" : "0.00", CultureInfo.InvariantCulture);
 
-    /// <summary>A chosen share in percent, with all its digits.</summary>
-    public static string Choice(double share) => $"{NumberText.Of(100 * share, 12)} %";
+    /// <summary>Formats a proportion from the job's settings as a percentage, without rounding.</summary>
+    public static string Choice(double proportion) => $"{NumberText.Of(100 * proportion, 12)} %";
 
     /// <summary>Both ends of an interval: <c>0.990 to 0.998</c>. Empty if there is none.</summary>
     public static string Between(Interval? interval, Func<double, string> text) =>
-        interval is { } ends && double.IsFinite(ends.Low) && double.IsFinite(ends.High)
-            ? $"{text(ends.Low)} to {text(ends.High)}"
+        interval is { } bounds && double.IsFinite(bounds.Low) && double.IsFinite(bounds.High)
+            ? $"{text(bounds.Low)} to {text(bounds.High)}"
             : "";
 
     /// <summary>A value, and its interval in brackets.</summary>
     /// <param name="opening">Stands between the two. A sentence takes <see cref="NamedInterval"/>.</param>
     public static string WithInterval(
-        double value, Interval? interval, Func<double, string> write, string opening = PlainInterval)
+        double value, Interval? interval, Func<double, string> format, string opening = PlainInterval)
     {
         if (!double.IsFinite(value))
             return None;
-        return Between(interval, write) is { Length: > 0 } ends ? $"{write(value)}{opening}{ends})" : write(value);
+        return Between(interval, format) is { Length: > 0 } bounds
+            ? $"{format(value)}{opening}{bounds})"
+            : format(value);
     }
 
-    /// <summary>The width of the interval decides the digits.</summary>
+    /// <summary>Formats an estimate. The narrower its confidence interval, the more decimals are shown.</summary>
     public static string Estimate(double value, double width) =>
         width is > 1e-6 and < 1e9 ? Fixed(value, (int)Math.Ceiling(1.3 - Math.Log10(width))) : Short(value);
 
-    /// <param name="share">In [0, 1].</param>
-    public static string Percent(double? share) => Percent(share ?? double.NaN);
+    /// <param name="proportion">In [0, 1].</param>
+    public static string Percent(double? proportion) => Percent(proportion ?? double.NaN);
 
     /// <inheritdoc cref="Percent(double?)"/>
-    public static string Percent(double share) =>
-        double.IsFinite(share) ? (100 * share).ToString("0.0", CultureInfo.InvariantCulture) + " %" : None;
+    public static string Percent(double proportion) =>
+        double.IsFinite(proportion) ? (100 * proportion).ToString("0.0", CultureInfo.InvariantCulture) + " %" : None;
 
     /// <summary>A metric with its usual number of decimals.</summary>
     public static string Of(Metric metric, double value)
     {
         if (MetricInfo.Of(metric).IsPercent)
             return Percent(value);
-        // The target decides the size of an error.
+        // An error metric such as RMSE has the target's unit, so its magnitude can be anything.
         return HasUnit(metric) && Math.Abs(value) is < 0.1 or >= 1000 ? Short(value, 4) : Number(value);
     }
 
@@ -170,7 +173,7 @@ public static class ResultText
         return bound <= 0 ? "0" : NumberText.Above(bound, 4);
     }
 
-    /// <summary>In units of 1,000.</summary>
+    /// <summary>Formats a size in decimal units: 1 kB is 1,000 bytes.</summary>
     public static string Bytes(double bytes)
     {
         string[] units = ["B", "kB", "MB", "GB", "TB"];
@@ -186,12 +189,12 @@ public static class ResultText
     {
         if (time.TotalSeconds < 9.95)
             return time.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture) + " s";
-        var whole = TimeSpan.FromSeconds(Math.Round(time.TotalSeconds));
-        return whole switch
+        var rounded = TimeSpan.FromSeconds(Math.Round(time.TotalSeconds));
+        return rounded switch
         {
-            { TotalMinutes: < 1 } => $"{whole.Seconds} s",
-            { TotalHours: < 1 } => $"{whole.Minutes} min {whole.Seconds:00} s",
-            _ => $"{(int)whole.TotalHours} h {whole.Minutes:00} min",
+            { TotalMinutes: < 1 } => $"{rounded.Seconds} s",
+            { TotalHours: < 1 } => $"{rounded.Minutes} min {rounded.Seconds:00} s",
+            _ => $"{(int)rounded.TotalHours} h {rounded.Minutes:00} min",
         };
     }
 

@@ -36,9 +36,9 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         {
             var advice = new List<string>();
             var cohort = DatasetRows.Read(dataset.Source, dataset.ReadDictionary()).Divide(new(holdoutKey), advice);
-            var own = cohort.Hospitals[0];
+            var localData = cohort.Hospitals[0];
             notes.AddRange(advice.Select(note => $"Dataset {dataset.Name}: {note}"));
-            return new CheckedDataset(dataset.Name, own.Train.Count, own.Test.Count, []);
+            return new CheckedDataset(dataset.Name, localData.Train.Count, localData.Test.Count, []);
         }
         catch (FaultException e)
         {
@@ -54,14 +54,14 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var patients = job.Job.HasNoise
             ? OpenWithoutPatients(hospital, job, stored, snapshot)
             : ListenForFindings(Open(hospital, job, stored), job.Job, snapshot);
-        var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
+        var openJob = await trainers.Jobs.AddAsync(job, patients.Trainer);
         if (patients.Trainer is NetworkTrainer network)
-            await StartAsync(network.Runner, open, cancellationToken);
+            await StartAsync(network.Runner, openJob, cancellationToken);
         return patients with { Close = CloseAsync };
 
         async Task CloseAsync()
         {
-            await open.CloseAsync();
+            await openJob.CloseAsync();
             await patients.Close();
         }
     }
@@ -84,25 +84,28 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
     private ModelPatients Open(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
-        var own = Read(hospital, run, snapshot);
+        var localData = Read(hospital, run, snapshot);
         if (run.Model is ITableModel { Facts.Network: not null } job)
         {
-            var records = new HospitalRecords(hospital, own.Train, own.Test) { Validation = own.Validation };
-            return own with { Trainer = OpenNetwork(job, snapshot.Source, records) };
+            var records =
+                new HospitalRecords(hospital, localData.Train, localData.Test) { Validation = localData.Validation };
+            return localData with { Trainer = OpenNetwork(job, snapshot.Source, records) };
         }
         if (run.Model is not ITableModel { Facts.Script: not null } script)
-            return own;
-        var patients = PatientFolder.Create(script, own.Train, own.Test, snapshot.Source, own.Validation);
-        return own with { Trainer = trainers.OpenScript(run, patients) };
+            return localData;
+        var patients =
+            PatientFolder.Create(script, localData.Train, localData.Test, snapshot.Source, localData.Validation);
+        return localData with { Trainer = trainers.OpenScript(run, patients) };
     }
 
-    // Everything that can refuse a job with differential privacy gets this view, so no refusal depends on a row.
+    // With differential privacy, all checks that can refuse the job see an empty view, so that no refusal depends on
+    // patient data. The rows are read only after the budget is charged.
     private ModelPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot, Digest hash)
     {
-        var nobody = Open(hospital, run, snapshot.WithoutPatients());
+        var emptyView = Open(hospital, run, snapshot.WithoutPatients());
         var logged = new HashSet<string>();
         Action? deferred = null;
-        return nobody with { ReadLater = ReadAfterCharge, Close = () => RunDeferredAsync(deferred) };
+        return emptyView with { ReadLater = ReadAfterCharge, Close = () => RunDeferredAsync(deferred) };
 
         JobPatients ReadAfterCharge()
         {
@@ -110,10 +113,11 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             LocalChecks.Run(run, patients);
             patients = patients with { OnFinding = Log, Defer = work => deferred = work };
             // With differential privacy, a trainer holds no patients. Each sum takes them from its step's view.
-            return patients with { Trainer = nobody.Trainer };
+            return patients with { Trainer = emptyView.Trainer };
         }
 
-        // One selected patient can cause such a finding. A write to the disk would show in the round's duration.
+        // A single patient can cause a finding, and a disk write would show in the round's duration. So the finding is
+        // only logged.
         void Log(LocalFinding finding)
         {
             if (logged.Add(finding.Text))
@@ -143,22 +147,23 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
                 $"The dataset '{job.Settings.Dataset}' does not say which rows belong to one patient.",
                 "job.privacy.patient-id", "Let the hospital's query return the column patient."));
         var filter = RowFilter.Parse(job);
-        var all = HospitalColumn.Add(snapshot.Table, run, [snapshot.HoldOut(share: 0) with { Hospital = hospital }]);
+        var table = HospitalColumn.Add(snapshot.Table, run, [snapshot.HoldOut(share: 0) with { Hospital = hospital }]);
         // A pattern also declares columns that the query does not return.
-        if (TableRules.FindMissing(filter.Columns, all) is { } missing)
+        if (TableRules.FindMissing(filter.Columns, table) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
         // A private query applies the filter itself, and does the same work for every patient.
-        var own = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, all)
-            .Select(records => job.HasNoise ? records : filter.Apply(records), all.Keep(columns).AddVariables(run))
+        var localData = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, table)
+            .Select(records => job.HasNoise ? records : filter.Apply(records), table.Keep(columns).AddVariables(run))
             .SetAside(run.Limits.Validation);
-        var tables = new TabularTrainer(own, snapshot.Source.Query);
-        return new ModelPatients(own.Train, own.Test, tables)
+        var trainer = new TabularTrainer(localData, snapshot.Source.Query);
+        return new ModelPatients(localData.Train, localData.Test, trainer)
         {
-            Validation = own.Validation,
-            Excluded = own.Excluded,
+            Validation = localData.Validation,
+            Excluded = localData.Excluded,
             WantsAdvice = true,
-            OnEvaluated = (tested, weights, rows) =>
-                KeepEvaluation(tested, weights, rows, isHeldOut: tested.OnlyEvaluates || own.Test.Count > 0),
+            OnEvaluated = (evaluatedModel, weights, predictions) =>
+                KeepEvaluation(evaluatedModel, weights, predictions, isHeldOut: evaluatedModel.OnlyEvaluates
+                    || localData.Test.Count > 0),
         };
     }
 
@@ -168,7 +173,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         IsChecked = finding => snapshots.Findings.IsChecked(snapshot, finding),
     };
 
-    // Only a hospital with a finding writes. So a failure must change nothing that the hub can see.
+    // Only a hospital with a finding writes a file. So a write failure must have no effect that the hub can observe.
     private void KeepFinding(JobContext job, Digest snapshot, LocalFinding finding)
     {
         try
@@ -183,12 +188,12 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     // A failure here may depend on the patients. So it must change nothing that the hub can see.
-    private void KeepEvaluation(ITableModel job, GlobalModel weights, Predictions rows, bool isHeldOut)
+    private void KeepEvaluation(ITableModel job, GlobalModel weights, Predictions predictions, bool isHeldOut)
     {
         try
         {
             var model = $"{weights.As(job.Facts.Layout).ParametersHash}";
-            snapshots.KeepEvaluation(job.Job.Name, LocalEvaluation.Measure(model, rows, isHeldOut));
+            snapshots.KeepEvaluation(job.Job.Name, LocalEvaluation.Measure(model, predictions, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

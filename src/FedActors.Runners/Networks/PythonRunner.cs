@@ -14,15 +14,15 @@ namespace FedActors.Runners.Networks;
 /// <param name="Folders">Where the patients' files lie.</param>
 public sealed record RunnerJob(NetworkDescription Network, string GraphPath, ImmutableArray<string> Folders)
 {
-    /// <summary>Whether it computes for noisy sums.</summary>
+    /// <summary>Whether the job uses differential privacy.</summary>
     public bool IsPrivate { get; init; }
 
     /// <summary>False if it only predicts.</summary>
     public bool Trains { get; init; } = true;
 }
 
-/// <summary>Computes a network with our own runner, in a sandboxed Python. Its processes start when they are needed,
-/// and end when they are idle. Callers take turns.</summary>
+/// <summary>Runs a neural network in a sandboxed Python worker. The worker processes start on demand, and stop when
+/// idle. Concurrent calls are serialised.</summary>
 public sealed class PythonRunner : INetworkRunner
 {
     // Another job may wait for the GPU.
@@ -35,7 +35,8 @@ public sealed class PythonRunner : INetworkRunner
     private readonly Timer _idle;
     private readonly CancellationTokenSource _closing = new();
 
-    // The first is for the weights in the process. The second is for one request, because a training reads images.
+    // The first lock guards the weights in the worker for a whole operation. The second guards a single request. They
+    // are separate because a training operation reads images between its requests.
     private readonly SemaphoreSlim _weightsTurn = new(1);
     private readonly SemaphoreSlim _requestTurn = new(1);
 
@@ -46,8 +47,8 @@ public sealed class PythonRunner : INetworkRunner
     private int[] _encoded = [];
     private float[]? _sentWeights;
 
-    /// <param name="log">Hears of unreadable files, and of a runner that has failed. It gets no patient's value.
-    /// </param>
+    /// <param name="log">Receives messages about unreadable files and worker failures. They contain no patient
+    /// data.</param>
     public PythonRunner(PythonEnvironment environment, RunnerJob job, Action<string> log)
     {
         _environment = environment;
@@ -71,23 +72,24 @@ public sealed class PythonRunner : INetworkRunner
     /// <inheritdoc/>
     public async ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken cancellationToken)
     {
-        if (_cache.TryGetValue((file, name), out var numbers))
-            return numbers;
+        if (_cache.TryGetValue((file, name), out var values))
+            return values;
         await StartAsync(cancellationToken);
         var isMask = file == _job.Network.Images.Length;
-        numbers = await AcquireAsync(
-            either => _reader.ReadAsync(_job.Network.Files[file], isMask, name, either), cancellationToken);
-        if (numbers is not null && _encoded.ElementAtOrDefault(file) is > 0 and var length)
+        values = await AcquireAsync(
+            linkedCancellation =>
+                _reader.ReadAsync(_job.Network.Files[file], isMask, name, linkedCancellation), cancellationToken);
+        if (values is not null && _encoded.ElementAtOrDefault(file) is > 0 and var length)
         {
-            var pixels = numbers;
-            numbers = new float[length];
+            var pixels = values;
+            values = new float[length];
             await AcquireAsync(LoadAsync, cancellationToken);
-            await AskAsync(new { type = "encode", image = file }, [pixels], [numbers], cancellationToken);
+            await AskAsync(new { type = "encode", image = file }, [pixels], [values], cancellationToken);
         }
         // A full cache only means decoding again.
-        if (numbers is null || Interlocked.Add(ref _freeCacheBytes, -sizeof(float) * numbers.LongLength) >= 0)
-            _cache[(file, name)] = numbers;
-        return numbers;
+        if (values is null || Interlocked.Add(ref _freeCacheBytes, -sizeof(float) * values.LongLength) >= 0)
+            _cache[(file, name)] = values;
+        return values;
     }
 
     /// <inheritdoc/>
@@ -157,7 +159,7 @@ public sealed class PythonRunner : INetworkRunner
         _process = EnvironmentCheck.Start(_environment, "runner", gpus, Path.GetFullPath(_job.GraphPath));
         var request = new { type = "load", memory = Memory, @private = _job.IsPrivate, trains = _job.Trains };
         var reply = await EnvironmentCheck.GreetAsync(_process, _environment, request, cancellationToken);
-        // Otherwise the first block would fail, after the charge.
+        // Check the shapes now. Otherwise the first block would fail after privacy budget has been charged.
         if (reply.Error is null && !_job.Network.ListSizes().SequenceEqual(reply.Sizes ?? []))
             reply = reply with { Error = "Its graph has other inputs or outputs than the job describes." };
         if (reply.Error is not null)
@@ -191,19 +193,21 @@ public sealed class PythonRunner : INetworkRunner
             throw new HospitalFailedException(fault with { Where = "job.model" });
         }
 
-        ValueTask<WorkerReply> ExchangeAsync(CancellationToken either) =>
-            new((_process ?? throw new WorkerException("has ended")).AskAsync(request, body, outputs, either));
+        ValueTask<WorkerReply> ExchangeAsync(CancellationToken linkedCancellation) =>
+            new((_process ?? throw new WorkerException("has ended"))
+                .AskAsync(request, body, outputs, linkedCancellation));
     }
 
     private async ValueTask<T> AcquireAsync<T>(
         Func<CancellationToken, ValueTask<T>> work, CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
-        using var lease = await SemaphoreLease.TakeAsync(_requestTurn, either.Token);
+        using var linkedCancellation =
+            CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using var lease = await SemaphoreLease.TakeAsync(_requestTurn, linkedCancellation.Token);
         _idle.Change(Timeout.Infinite, Timeout.Infinite);
         try
         {
-            return await work(either.Token);
+            return await work(linkedCancellation.Token);
         }
         finally
         {
@@ -213,8 +217,8 @@ public sealed class PythonRunner : INetworkRunner
 
     private async Task StopAsync()
     {
-        using var ofWeights = await SemaphoreLease.TakeAsync(_weightsTurn, CancellationToken.None);
-        using var ofRequests = await SemaphoreLease.TakeAsync(_requestTurn, CancellationToken.None);
+        using var weightsLease = await SemaphoreLease.TakeAsync(_weightsTurn, CancellationToken.None);
+        using var requestLease = await SemaphoreLease.TakeAsync(_requestTurn, CancellationToken.None);
         await EndProcessAsync();
         await _reader.StopAsync();
     }

@@ -11,7 +11,8 @@ using FedActors.Runners.Scripts;
 
 namespace FedActors.Runners.Networks;
 
-/// <summary>A worker has ended, stalled or written nonsense. The message holds nothing that it has written.</summary>
+/// <summary>A worker has exited, stalled or sent an invalid reply. The message never quotes the worker's
+/// output.</summary>
 internal sealed class WorkerException(string message) : Exception(message);
 
 /// <summary>Exchanges frames with one process. Not thread-safe.</summary>
@@ -31,11 +32,11 @@ internal sealed class WorkerProcess : IAsyncDisposable
     {
         _environment = environment with { Python = environment.FindPython() ?? environment.Python };
         _gpus = gpus;
-        string[] line = [_environment.Python, "-m", $"fedactors.networks.{module}", .. files];
+        string[] commandLine = [_environment.Python, "-m", $"fedactors.networks.{module}", .. files];
         string[] folders = ["--tmpfs", Sandbox.Scratch, .. files.SelectMany(file => new[] { "--ro-bind", file, file })];
         if (Sandbox.IsHere)
-            line = ["setsid", .. Sandbox.Around(_environment, line, folders, _filterFile)];
-        var start = new ProcessStartInfo(line[0], line[1..])
+            commandLine = ["setsid", .. Sandbox.Around(_environment, commandLine, folders, _filterFile)];
+        var start = new ProcessStartInfo(commandLine[0], commandLine[1..])
         {
             WorkingDirectory = PythonEnvironment.Modules,
             RedirectStandardOutput = true,
@@ -57,7 +58,8 @@ internal sealed class WorkerProcess : IAsyncDisposable
 
     public bool HasExited => _process.HasExited;
 
-    /// <summary>The last line that the ended process has printed. Use it only if it has never had a patient.</summary>
+    /// <summary>The last line of the process's standard error. Show it only if the process has never received patient
+    /// data.</summary>
     public Task<string> LastWords { get; }
 
     /// <summary>Sends one request. After an exception, the process has ended.</summary>
@@ -68,9 +70,9 @@ internal sealed class WorkerProcess : IAsyncDisposable
         object message, Array[] body, float[][] outputs, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(_environment.Timeout);
-        await using var killing = limit.Token.Register(Kill);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(_environment.Timeout);
+        await using var killOnTimeout = timeout.Token.Register(Kill);
         try
         {
             // Blocking calls copy large frames with far fewer switches of threads.
@@ -84,7 +86,7 @@ internal sealed class WorkerProcess : IAsyncDisposable
             Kill();
             await _process.WaitForExitAsync(CancellationToken.None);
             cancellationToken.ThrowIfCancellationRequested();
-            throw new WorkerException(DescribeEnd(hasStalled: limit.IsCancellationRequested));
+            throw new WorkerException(DescribeEnd(hasStalled: timeout.IsCancellationRequested));
         }
 
         WorkerReply Exchange()
@@ -141,8 +143,8 @@ internal sealed class WorkerProcess : IAsyncDisposable
     {
         using var reader = errors;
         var last = "";
-        while (await reader.ReadLineAsync().ConfigureAwait(false) is { } line)
-            last = line.Length > 0 ? line : last;
+        while (await reader.ReadLineAsync().ConfigureAwait(false) is { } commandLine)
+            last = commandLine.Length > 0 ? commandLine : last;
         return last;
     }
 

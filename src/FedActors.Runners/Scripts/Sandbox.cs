@@ -13,7 +13,7 @@ using FedActors.Runners.Scripts.Folders;
 
 namespace FedActors.Runners.Scripts;
 
-/// <summary>Puts a command into a sandbox.</summary>
+/// <summary>Builds the bubblewrap command line that runs a command in a sandbox.</summary>
 internal static class Sandbox
 {
     /// <summary>The trainer's folder, as the program sees it.</summary>
@@ -69,20 +69,22 @@ internal static class Sandbox
     public static string[] Around(
         PythonEnvironment environment, IEnumerable<string> command, IEnumerable<string> folders, string filterFile)
     {
-        List<string> line = [.. System()];
+        List<string> commandLine = [.. System()];
         if (DisablesNamespaces.Value)
-            line.AddRange(NoNamespaces);
+            commandLine.AddRange(NoNamespaces);
         if (environment.Gpus > 0)
-            line.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device));
-        // Files in these folders would use memory that no process maps.
+            commandLine.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device));
+        // Limit the size of the tmpfs: its files use memory that no per-process limit counts.
         if (SizesFolders.Value)
-            line.AddRange(["--size", $"{ProcessLimits.ChooseMemory(environment)}"]);
-        line.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. folders]);
+            commandLine.AddRange(["--size", $"{ProcessLimits.ChooseMemory(environment)}"]);
+        commandLine.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. folders]);
         foreach (var path in PlacesOf(environment.Python).Append(PythonEnvironment.Modules).Concat(environment.Reads))
-            line.AddRange(["--ro-bind", path, path]);
-        line.AddRange(["--remount-ro", "/"]);
-        string[] limited = [.. ProcessLimits.LimitProcesses(environment), .. command];
-        return FiltersCalls.Value ? AddFilter(line, limited, filterFile) : [.. line, "--", .. limited];
+            commandLine.AddRange(["--ro-bind", path, path]);
+        commandLine.AddRange(["--remount-ro", "/"]);
+        string[] limitedCommand = [.. ProcessLimits.LimitProcesses(environment), .. command];
+        return FiltersCalls.Value
+            ? AddFilter(commandLine, limitedCommand, filterFile)
+            : [.. commandLine, "--", .. limitedCommand];
     }
 
     private static IEnumerable<string> ListFolders(string folder, ScriptJob job) =>
@@ -118,7 +120,8 @@ internal static class Sandbox
 
     private static string[] Device(string path) => ["--dev-bind", path, path];
 
-    // The environments that a command belongs to: a virtual environment, and the Python that it was made from.
+    // Follows the command's symbolic links, and returns the environment of each: a virtual environment, and the Python
+    // installation that it was created from.
     private static IEnumerable<string> PlacesOf(string command)
     {
         FileSystemInfo? file = Path.IsPathRooted(command) ? new FileInfo(command) : null;
@@ -130,7 +133,7 @@ internal static class Sandbox
         }
     }
 
-    // A home folder can also have a folder bin.
+    // A bin folder alone is not enough, because a home folder can have one too.
     private static bool IsEnvironment(string prefix) =>
         File.Exists(Path.Combine(prefix, "pyvenv.cfg")) || Directory.Exists(Path.Combine(prefix, "conda-meta"))
         || Directory.Exists(Path.Combine(prefix, "shims"))
@@ -156,15 +159,15 @@ internal static class Sandbox
         }
     }
 
-    private static bool Succeeds(string[] line)
+    private static bool Succeeds(string[] commandLine)
     {
         try
         {
-            var start = new ProcessStartInfo(line[0], line[1..]) { RedirectStandardError = true };
-            using var test = ChildProcess.Start(start);
-            test.StandardError.ReadToEnd();
-            test.WaitForExit();
-            return test.ExitCode == 0;
+            var start = new ProcessStartInfo(commandLine[0], commandLine[1..]) { RedirectStandardError = true };
+            using var probe = ChildProcess.Start(start);
+            probe.StandardError.ReadToEnd();
+            probe.WaitForExit();
+            return probe.ExitCode == 0;
         }
         catch (Win32Exception)
         {

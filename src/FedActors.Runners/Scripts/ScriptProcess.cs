@@ -1,7 +1,7 @@
 //  The processes of a training script
-//      The script is the first of its own process group, and in a sandbox also of its own process namespace. Without a
+//      The script leads a new process group, and in a sandbox also a new PID namespace. Without a
 //      sandbox, a child that left the group is known by the variable FEDACTORS_TRAINER. So the script ends with all of
-//      its children. It can outlive the node: a small file tells the next node its number and its start time.
+//      its children. It can outlive the node: a small file tells the next node its PID and its start time.
 
 using System.Diagnostics;
 using System.Text;
@@ -30,8 +30,8 @@ internal sealed class ScriptProcess
     private const long MaxLogLength = 10_000_000;                                 // bytes
     private static readonly TimeSpan CheckLog = TimeSpan.FromSeconds(2);
 
-    // exec keeps the number of the process, so that the record is right from the first moment. With the highest
-    // score, the kernel ends the script before the node if the machine has no memory left.
+    // exec keeps the process id, so the PID file is valid from the start. With the highest OOM score, the kernel kills
+    // the script before the node if memory runs out.
     private const string Shell = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
         + $"cat /proc/$$/stat > \"$0/{RecordFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
 
@@ -102,12 +102,14 @@ internal sealed class ScriptProcess
 
     private static ScriptProcess Start(ScriptJob job, PythonEnvironment environment, string folder, GpuLock? gpus)
     {
-        var line = Sandbox.IsHere ? Sandbox.Around(environment, job, folder) : [environment.Python, job.Script.Run];
+        var commandLine = Sandbox.IsHere
+            ? Sandbox.Around(environment, job, folder)
+            : [environment.Python, job.Script.Run];
         if (!OperatingSystem.IsWindows())
-            line = ["sh", "-c", Shell, folder, .. line];
+            commandLine = ["sh", "-c", Shell, folder, .. commandLine];
         if (OperatingSystem.IsLinux())
-            line = ["setsid", .. line];
-        var start = new ProcessStartInfo(line[0], line[1..]);
+            commandLine = ["setsid", .. commandLine];
+        var start = new ProcessStartInfo(commandLine[0], commandLine[1..]);
         start.WorkingDirectory = Path.Combine(folder, Copy);
         environment.SetVariables(start.Environment, gpus);
         SetFolders(start.Environment, folder);
@@ -134,12 +136,12 @@ internal sealed class ScriptProcess
     {
         if (ProcessStatus.Read(Path.Combine(folder, RecordFile)) is not { } recorded)
             return null;
-        var found = ProcessStatus.Read($"/proc/{recorded.Id}/stat");
-        if (found is null || found.HasEnded || found.Start != recorded.Start)
+        var current = ProcessStatus.Read($"/proc/{recorded.Id}/stat");
+        if (current is null || current.HasEnded || current.Start != recorded.Start)
             return null;
         try
         {
-            return new ScriptProcess(Process.GetProcessById(found.Id), folder, null);
+            return new ScriptProcess(Process.GetProcessById(current.Id), folder, null);
         }
         catch (ArgumentException)
         {
@@ -151,13 +153,13 @@ internal sealed class ScriptProcess
     /// <param name="timeout">How long to wait.</param>
     public async Task EndAsync(TimeSpan timeout)
     {
-        using var limit = new CancellationTokenSource(timeout);
-        await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var timeoutSource = new CancellationTokenSource(timeout);
+        await _process.WaitForExitAsync(timeoutSource.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         ChildProcess.Kill(_process, leadsGroup: Sandbox.IsHere);
         // Children whose parent ended. Their memory, also on a GPU, is free only once they are gone.
-        while (OperatingSystem.IsLinux() && Left().ToList() is { Count: > 0 } left)
+        while (OperatingSystem.IsLinux() && Left().ToList() is { Count: > 0 } remaining)
         {
-            left.ForEach(ChildProcess.Kill);
+            remaining.ForEach(ChildProcess.Kill);
             await Task.Delay(10);
         }
         _gpus?.Dispose();
@@ -170,12 +172,12 @@ internal sealed class ScriptProcess
         using var log = UntrustedFiles.Open(Path.Combine(folder, LogFile));
         if (log is null)
             return "";
-        var end = new byte[Math.Min(log.Length, 1 << 16)];
-        log.Position = log.Length - end.Length;
-        return Encoding.UTF8.GetString(end, 0, log.Read(end));
+        var tail = new byte[Math.Min(log.Length, 1 << 16)];
+        log.Position = log.Length - tail.Length;
+        return Encoding.UTF8.GetString(tail, 0, log.Read(tail));
     }
 
-    // Also while the script waits for a task.
+    // Truncates the log whenever it grows too long, also while the script is idle.
     private async Task KeepLogShortAsync()
     {
         while (!_process.HasExited)
@@ -194,7 +196,7 @@ internal sealed class ScriptProcess
         }
     }
 
-    // A container may never collect processes that ended.
+    // Ignores zombie processes, because a container's init process may never reap them.
     private IEnumerable<int> Left() => ProcessStatus.ListAll()
         .Where(process => !process.HasEnded && (process.Group == _process.Id || HasOwnVariable(process)))
         .Select(process => process.Id);

@@ -44,8 +44,9 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         };
         return runs.RunAsync(cancellationToken);
 
-        ITrainer Open(HospitalData own) => job.OpenTrainer(
-            own, PatientRecords.All(job.Data.TestRecords), Path.Combine(folder, $"compare-{own.Hospital.FileName}"));
+        ITrainer Open(HospitalData hospital) => job.OpenTrainer(
+            hospital, PatientRecords.All(job.Data.TestRecords),
+            Path.Combine(folder, $"compare-{hospital.Hospital.FileName}"));
     }
 
     /// <summary>Trains and tests all models. If a run gives no model, its metrics say why.</summary>
@@ -55,26 +56,28 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         List<HospitalData[]> runs = [[Pool()], .. data.Hospitals.Select(one => new[] { one })];
         if (HasNoise && !_job.IsExactFit)
             runs.Insert(0, [.. data.Hospitals]);
-        var models = new Tested[runs.Count];
-        var next = -1;
+        var models = new EvaluatedModel[runs.Count];
+        var lastClaimedRun = -1;
 
-        // In the thread pool, the runs would hold up the federation. Scripts would compete, for example for a GPU.
+        // Use dedicated threads, because these runs would starve the federation's thread pool. Scripts run one at a
+        // time, because they would compete for resources such as a GPU.
         var threads = Enumerable.Range(0, OpenTrainer is null ? Environment.ProcessorCount : 1);
         await Task.WhenAll(threads.Select(
             _ => Task.Factory.StartNew(
-                Work, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
-        var own = models[^data.Hospitals.Length..];
-        var pooled = models[^(own.Length + 1)];
-        var alone = data.Hospitals.Zip(own, (hospital, tested) => Baselines.Label(hospital, tested.Metrics));
-        return new Baselines(pooled.Metrics, AloneSummary.Of([.. alone]), Average(own))
+                RunPending, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+        var localModels = models[^data.Hospitals.Length..];
+        var pooled = models[^(localModels.Length + 1)];
+        var alone =
+            data.Hospitals.Zip(localModels, (hospital, evaluated) => Baselines.Label(hospital, evaluated.Metrics));
+        return new Baselines(pooled.Metrics, AloneSummary.Of([.. alone]), Average(localModels))
         {
             PooledParameters = _job.HasOwnScales ? [] : pooled.Parameters,
             WithoutNoise = HasNoise ? models[0].Metrics : null,
         };
 
-        void Work()
+        void RunPending()
         {
-            while (Interlocked.Increment(ref next) is var at && at < models.Length)
+            while (Interlocked.Increment(ref lastClaimedRun) is var at && at < models.Length)
                 models[at] = InMemoryRun.Wait(TryRunAsync(runs[at], cancellationToken));
         }
     }
@@ -86,33 +89,35 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
             ValidationRecords = PatientRecords.All(data.Hospitals.Select(one => one.ValidationRecords!)),
         };
 
-    internal async ValueTask<Tested> TryRunAsync(HospitalData[] hospitals, CancellationToken cancellationToken)
+    internal async ValueTask<EvaluatedModel> TryRunAsync(HospitalData[] hospitals, CancellationToken cancellationToken)
     {
         var trainers = new List<ITrainer>();
         try
         {
-            var sample = hospitals is [var only] ? only.Train : Pool().Train;
+            var sample = hospitals is [var soleHospital] ? soleHospital.Train : Pool().Train;
             var patients = new Dictionary<HospitalId, IJobData>();
-            foreach (var own in hospitals)
+            foreach (var hospital in hospitals)
             {
-                trainers.Add(OpenTrainer?.Invoke(own) ?? _job.CreateTrainer(own, data, sample));
-                patients[own.Hospital] = new ModelPatients(own.TrainRecords!, own.TestRecords!, trainers[^1]);
+                trainers.Add(OpenTrainer?.Invoke(hospital) ?? _job.CreateTrainer(hospital, data, sample));
+                patients[hospital.Hospital] =
+                    new ModelPatients(hospital.TrainRecords!, hospital.TestRecords!, trainers[^1]);
             }
             var run = _job.Open(sample.Rows);
-            // The job's first weights fit only the job's scales.
+            // The job's initial weights are valid only with the job's input scaling.
             var state = InMemoryRun.Run(run, _job.HasOwnScales ? GlobalModel.None : Start, patients, cancellationToken);
             if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(DeniesFit) is { } warning)
-                return new Tested(Fail($"{warning}"));
+                return new EvaluatedModel(Fail($"{warning}"));
 
             var weights = state.Weights.As(model.Facts.Layout);
             await trainers[0].PrepareAsync(_job.Model, cancellationToken);
-            var rows = await trainers[0].PredictAsync(weights.ParameterBytes(), cancellationToken);
-            var metrics = ComparedMetrics.Of(rows, threshold) ?? Fail("The script measured nothing for this model.");
-            return new Tested(metrics, rows) { Parameters = [.. weights.Parameters] };
+            var predictions = await trainers[0].PredictAsync(weights.ParameterBytes(), cancellationToken);
+            var metrics = ComparedMetrics.Of(predictions, threshold)
+                ?? Fail("The script measured nothing for this model.");
+            return new EvaluatedModel(metrics, predictions) { Parameters = [.. weights.Parameters] };
         }
         catch (FaultException e)
         {
-            return new Tested(Fail($"{e.Faults[0].Code}: {e.Faults[0].What}"));
+            return new EvaluatedModel(Fail($"{e.Faults[0].Code}: {e.Faults[0].What}"));
         }
         finally
         {
@@ -128,26 +133,29 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         return warning.Code == RegressionFaults.Separation.Code();
     }
 
-    // As the mean of the metrics does, it leaves out a hospital without a model.
-    private ComparedMetrics Average(Tested[] alone)
+    // Evaluates the mean of the local models' predictions. Hospitals without a model are skipped, as they are in the
+    // mean of the local metrics.
+    private ComparedMetrics Average(EvaluatedModel[] alone)
     {
-        var all = alone.Select(one => one.Rows).OfType<Predictions>().ToList();
-        if (all.Count == 0)
+        var localPredictions = alone.Select(one => one.Rows).OfType<Predictions>().ToList();
+        if (localPredictions.Count == 0)
             return Fail("No hospital has a model of its own.");
         if (model.Facts.Network?.Mask is not null)
             return Fail("The masks of several models are not averaged.");
-        if (all.Exists(rows => rows.Truth.Rows != data.Test.Rows || rows.Match != OutcomeMatch.SameRows))
+        if (localPredictions.Exists(
+            predictions => predictions.Truth.Rows != data.Test.Rows || predictions.Match != OutcomeMatch.SameRows))
             return Fail("The script did not send a prediction and the outcome of patients.csv, row by row.");
-        var mean = new double[all[0].Answers.Length];
-        foreach (var rows in all)
-            TensorPrimitives.Add(mean, rows.Answers.Span, mean);
-        TensorPrimitives.Divide(mean, all.Count, mean);
-        return ComparedMetrics.Of(new Predictions(mean, all[0].Truth) { Patients = data.Test.UnitOfRow }, threshold)!;
+        var mean = new double[localPredictions[0].Answers.Length];
+        foreach (var predictions in localPredictions)
+            TensorPrimitives.Add(mean, predictions.Answers.Span, mean);
+        TensorPrimitives.Divide(mean, localPredictions.Count, mean);
+        return ComparedMetrics.Of(
+            new Predictions(mean, localPredictions[0].Truth) { Patients = data.Test.UnitOfRow }, threshold)!;
     }
 
     private ComparedMetrics Fail(string reason) => ComparedMetrics.Fail(data.Test.Rows, reason);
 
-    internal sealed record Tested(ComparedMetrics Metrics, Predictions? Rows = null)
+    internal sealed record EvaluatedModel(ComparedMetrics Metrics, Predictions? Rows = null)
     {
         public ImmutableArray<double> Parameters { get; init; } = [];
     }

@@ -25,15 +25,14 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;
 
-/// <summary>
-/// A hub and its hospitals in one process, with the actors of real nodes. A made-up researcher proposes a study, and
-/// submits the job to the <see cref="JobScheduler"/>. The hospitals' officers have approved both.
-/// </summary>
+/// <summary>Runs a hub and its hospitals in one process, with the same actors as real nodes. A simulated researcher
+/// proposes a study, and submits the job to the <see cref="JobScheduler"/>. Both are pre-approved at every
+/// hospital.</summary>
 internal sealed class InProcessFederation : IAsyncDisposable
 {
     private const string MemoryJournal = "akka.persistence.journal.inmem";
 
-    // Larger sums leave garbage that the collector would free only after several rounds.
+    // Above this size, a collection is forced after each round. Otherwise several rounds of garbage would accumulate.
     private const int LargeSumBytes = 1 << 19;
 
     private readonly FederationSetup _setup;
@@ -97,13 +96,13 @@ internal sealed class InProcessFederation : IAsyncDisposable
 
     /// <summary>Starts the hub, submits the job, and waits until it is done. The job continues from the end of the
     /// journal. Call this once.</summary>
-    /// <param name="watch">Receives the news, one at a time.</param>
+    /// <param name="onProgress">Receives the progress events, one at a time.</param>
     /// <exception cref="FaultException">The journal holds another job, or the job cannot continue.</exception>
-    public async Task<FinishedJob> RunAsync(Action<FederationProgress> watch, CancellationToken cancellationToken)
+    public async Task<FinishedJob> RunAsync(Action<FederationProgress> onProgress, CancellationToken cancellationToken)
     {
         await using var cancellation = cancellationToken.Register(() => _end.TrySetCanceled(cancellationToken));
         Action<FederationProgress> collect = CollectGarbage;
-        _follower = _system.ActorOf(Props.Create<JobFollower>(watch + collect, _end), "follower");
+        _follower = _system.ActorOf(Props.Create<JobFollower>(onProgress + collect, _end), "follower");
         _scheduler = StartHub();
         _follower.Tell(new JobFollower.WatchAll([_scheduler, .. _agents.Values]));
         _scheduler.Tell(new SchedulerProtocol.Follow(), _follower);
@@ -111,16 +110,16 @@ internal sealed class InProcessFederation : IAsyncDisposable
         var wasDone = await FindJobAsync() is { Stage: JobStage.Done };
         await SubmitAsync();
         var fault = wasDone ? null : (await _end.Task).Fault;
-        var question = new SchedulerProtocol.Ask(_study.JobName, new JobProtocol.RecordsRequested());
-        var records = await AskAsync<JobProtocol.JobRecords>(question);
+        var request = new SchedulerProtocol.Ask(_study.JobName, new JobProtocol.RecordsRequested());
+        var records = await AskAsync<JobProtocol.JobRecords>(request);
         if (fault is not null && fault.Number != SumFaults.EndedBySum)
             throw new FaultException(_setup.Privacy.Explain(Reveal(fault, records.Progress)));
 
         var finished = await OpenAsync(records);
 
-        // No hospital has folded a sum, if the hub had the result already.
+        // If the journal already held the result, no hospital has processed an aggregate or reported a start.
         if (_folds.Newest is null)
-            watch(new FederationProgress.Started(finished.Rounds));
+            onProgress(new FederationProgress.Started(finished.Rounds));
         return finished with { State = _folds.Newest?.State };
     }
 
@@ -136,11 +135,11 @@ internal sealed class InProcessFederation : IAsyncDisposable
     private static JobContext WithLongDeadlines(JobContext job)
     {
         var terms = job.Terms;
-        var participation = terms.Participation with { Deadline = Lengthen(terms.Participation.Deadline) };
-        terms = terms with { Participation = participation, PhaseDeadline = Lengthen(terms.PhaseDeadline) };
+        var participation = terms.Participation with { Deadline = AtLeastOneDay(terms.Participation.Deadline) };
+        terms = terms with { Participation = participation, PhaseDeadline = AtLeastOneDay(terms.PhaseDeadline) };
         return job with { Terms = terms };
 
-        static TimeSpan Lengthen(TimeSpan time) => time > TimeSpan.FromDays(1) ? time : TimeSpan.FromDays(1);
+        static TimeSpan AtLeastOneDay(TimeSpan time) => time > TimeSpan.FromDays(1) ? time : TimeSpan.FromDays(1);
     }
 
     private IActorRef StartHospital(HospitalId hospital, string actorName)
@@ -225,16 +224,17 @@ internal sealed class InProcessFederation : IAsyncDisposable
         return inbox.Reveal(fault);
     }
 
-    // The researcher decrypts the result. It has never left this process, so she checks no signature.
+    // Decrypts the result as the researcher would. No signature is verified, because the result never left this
+    // process.
     private async Task<FinishedJob> OpenAsync(JobProtocol.JobRecords records)
     {
         var released = records.Result!;
         var content = await LoadAsync(released.Result.Content);
         using var reader = SimulatedStudy.CreateReaderKey();
         released = released with { Result = released.Result with { Content = content } };
-        var opened = released.Open(_study.Researcher.Key.Hash, reader)!.Value;
-        using var key = opened.Key;
-        var outcome = JobOutcome.Parse(opened.Outcome)!;
+        var decrypted = released.Open(_study.Researcher.Key.Hash, reader)!.Value;
+        using var key = decrypted.Key;
+        var outcome = JobOutcome.Parse(decrypted.Outcome)!;
         if (outcome.Fault is { } fault)
             throw new FaultException(fault);
 
@@ -242,7 +242,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
         if (_folds.Newest is null
             && ResultPart.Model.Decrypt(key, (await LoadAsync(released.Model)).Bytes) is { } bytes)
             weights = GlobalModel.Unread(bytes, Digest.Of(bytes));
-        var rounds = outcome.Rounds.Zip(records.Committed, (round, known) => round.Complete(known));
+        var rounds = outcome.Rounds.Zip(records.Committed, (round, committed) => round.Complete(committed));
         return new FinishedJob(JobResult.Parse(outcome.Result), weights, [.. rounds]);
     }
 
@@ -250,17 +250,17 @@ internal sealed class InProcessFederation : IAsyncDisposable
     {
         if (payload.IsInMemory)
             return payload;
-        var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobRequested(payload.File!.Value));
-        return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
+        var blob = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobRequested(payload.File!.Value));
+        return Payload.Of(ByteString.Own(blob.Bytes.AsMemory()));
     }
 
     // A scheduler that has stopped never answers.
-    private async Task<TAnswer> AskAsync<TAnswer>(object question)
+    private async Task<TAnswer> AskAsync<TAnswer>(object request)
     {
-        var asking = _scheduler.Ask<object>(question, Timeout.InfiniteTimeSpan);
-        if (await Task.WhenAny(asking, _end.Task) != asking)
+        var pendingReply = _scheduler.Ask<object>(request, Timeout.InfiniteTimeSpan);
+        if (await Task.WhenAny(pendingReply, _end.Task) != pendingReply)
             await _end.Task;
-        return await asking switch
+        return await pendingReply switch
         {
             TAnswer answer => answer,
             SchedulerProtocol.CommandRefused refused => throw Explain(refused),
@@ -270,7 +270,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
         };
     }
 
-    // The user has chosen no name of a study. Hers is taken only if the folder holds another run.
+    // The study's name is fixed in a simulation. So a name conflict means that the output folder holds another run.
     private static FaultException Explain(SchedulerProtocol.CommandRefused refused)
     {
         if (!refused.Faults[0].Number.IsAnyOf(JobFaults.StudyNameTaken, HubFaults.JobNameTaken))

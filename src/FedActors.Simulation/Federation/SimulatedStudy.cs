@@ -14,7 +14,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;
 
-/// <summary>A made-up researcher's study around one job, and the officers' approval of both.</summary>
+/// <summary>Wraps one job in a study of a simulated researcher, and provides the data officers' approval of
+/// both.</summary>
 internal sealed class SimulatedStudy
 {
     private const string Name = "simulation";

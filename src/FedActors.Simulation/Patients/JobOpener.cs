@@ -19,8 +19,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 
-/// <summary>Does for a simulation what a researcher and the hospitals do before a job: it runs the query, agrees on a
-/// dictionary, and holds patients out. Use it once.</summary>
+/// <summary>Prepares a job for a simulation, as the researcher and the hospitals would: runs the query, determines the
+/// dictionary, and splits off the held-out patients. Use each instance once.</summary>
 internal sealed class JobOpener(JobFile file, SimulationOptions options)
 {
     private const string Tested = "This run would test the model on patients that the earlier job trained on.";
@@ -49,33 +49,30 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (training is not null && KeepsHeldOut(training, table))
             job = training.KeepHeldOut();
         var start = file.Start;
-        TrainedModel? earlier = null;
+        TrainedModel? sourceModel = null;
         if (training is not null && job.Terms.StartFrom is { } name)
         {
-            earlier = ReadEarlier(name, job, table);
-            start = file.NameInFaults(() => training.TakeWeights(earlier));
+            sourceModel = ReadEarlier(name, job, table);
+            start = file.NameInFaults(() => training.TakeWeights(sourceModel));
         }
         var columns = new SimulatedColumns(file, job, table, source);
         table = columns.Table;
         NoteTarget(columns.Wanted.Target, table, source);
 
-        var share = training?.HeldOut ?? 0;
-        var dataset = Divide(table, job, share, source);
+        var heldOutProportion = training?.HeldOut ?? 0;
+        var dataset = Divide(table, job, heldOutProportion, source);
         _notes.AddRange(dataset.Notes);
         if (training is not null)
-            CheckHoldout(table, share);
+            CheckHoldout(table, heldOutProportion);
         var isBuiltIn = !file.RunsScript && file.Network is null;
         var dictionary = columns.Choose(dataset, trains: training is not null && isBuiltIn, _notes);
         var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
         var run = file.Check(declared, dataset.Hospitals.Select(one => $"{one.Hospital}"));
-        if (earlier is not null)
-            run = StartFrom(earlier, start!, run);
-        if (run.Limits.HeldOut != share)
+        if (sourceModel is not null)
+            run = StartFrom(sourceModel, start!, run);
+        if (run.Limits.HeldOut != heldOutProportion)
             dataset = Divide(table, job, run.Limits.HeldOut, source);
-        var all = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
-        var kept = all.Keep(file.RunsScript ? JobColumns.ListUsed(run) : run.Job.DeclareColumns());
-        var cohort = dataset.Select(records => records, all)
-            .Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run)).SetAside(run.Limits.Validation);
+        var cohort = SelectCohort(dataset, run);
         if (!file.RunsScript && AnalysisCatalog.BuiltIn.FindListed(job) is not null)
             NoteOwnWords(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
@@ -86,9 +83,19 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         };
     }
 
+    // Keeps the job's columns, adds its derived variables, applies its filter, and sets the validation patients aside.
+    private Cohort SelectCohort(Cohort dataset, AnalysisRun run)
+    {
+        var fullTable = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
+        var usedTable = fullTable.Keep(file.RunsScript ? JobColumns.ListUsed(run) : run.Job.DeclareColumns());
+        return dataset.Select(records => records, fullTable)
+            .Select(RowFilter.Parse(run.Job).Apply, usedTable.AddVariables(run)).SetAside(run.Limits.Validation);
+    }
+
     private static bool HasHeldOut(Table table) => table.Find(PatientRoles.HeldOut) is not null;
 
-    // The user has said who tests, or asks for figures that need test patients, or can get no others.
+    // The holdout stays if the table defines it, if cross-validation or repeats need it, or if the job cannot be
+    // evaluated with differential privacy.
     private bool KeepsHeldOut(TrainingRequest training, Table table) =>
         HasHeldOut(table) || options.Fold is not null || options.IsRepeated || !training.MayBeTestedWithNoise;
 
@@ -97,11 +104,11 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         // The count of patients who are left out does not cover single images of a patient.
         if (table.Files is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
             _notes.Add(note);
-        if (ColumnChecks.CensoredEvent(target, source.Query) is { } opposite)
-            _notes.Add(opposite);
+        if (ColumnChecks.CensoredEvent(target, source.Query) is { } censoringNote)
+            _notes.Add(censoringNote);
     }
 
-    // Columns that a hospital fills in its own way.
+    // Notes columns in which a hospital uses different values from the others.
     private void NoteOwnWords(Cohort cohort, IEnumerable<string> columns)
     {
         var hospitals = cohort.Hospitals
@@ -114,11 +121,11 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         }
     }
 
-    private Cohort Divide(Table table, JobContext job, double share, PatientSource source)
+    private Cohort Divide(Table table, JobContext job, double heldOutProportion, PatientSource source)
     {
         var key = KeyedHoldout.PublicKey(job.Terms.Seed);
         if (options.Fold is not var (parts, part))
-            return Cohort.Of(table, only: null, new KeyedHoldout(key) { Share = share }, source.Where);
+            return Cohort.Of(table, only: null, new KeyedHoldout(key) { Share = heldOutProportion }, source.Where);
         var columns = table.Columns.RemoveAll(
             column => string.Equals(column.Name, PatientRoles.HeldOut, StringComparison.OrdinalIgnoreCase));
         return Cohort.Of(
@@ -126,10 +133,10 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             source.Where, isFold: true);
     }
 
-    private void CheckHoldout(Table table, double share)
+    private void CheckHoldout(Table table, double heldOutProportion)
     {
-        var isColumnUsed = share > 0 && HasHeldOut(table);
-        if (share != KeyedHoldout.DefaultShare && (options.Fold is not null || isColumnUsed))
+        var isColumnUsed = heldOutProportion > 0 && HasHeldOut(table);
+        if (heldOutProportion != KeyedHoldout.DefaultShare && (options.Fold is not null || isColumnUsed))
         {
             var decider = options.Fold is null ? "the column held_out" : "--folds";
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
@@ -147,23 +154,23 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
     private TrainedModel ReadEarlier(string name, JobContext job, Table table)
     {
-        var drawsTests = !HasHeldOut(table);
-        if (options.Fold is not null || options.IsRepeated && drawsTests)
+        var isHoldoutRandom = !HasHeldOut(table);
+        if (options.Fold is not null || options.IsRepeated && isHoldoutRandom)
             throw RefuseStart(Tested, "Leave out start-from, or --folds and --repeat.");
         var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
-        var earlier = TrainedModel.Read(folder);
-        if (drawsTests && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
+        var sourceModel = TrainedModel.Read(folder);
+        if (isHoldoutRandom && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
             throw RefuseStart($"The seed decides who is held out, and the earlier job had another one. {Tested}",
                 $"Set job.seed to {seed}.");
-        return earlier;
+        return sourceModel;
     }
 
-    private AnalysisRun StartFrom(TrainedModel earlier, GlobalModel weights, AnalysisRun run)
+    private AnalysisRun StartFrom(TrainedModel sourceModel, GlobalModel weights, AnalysisRun run)
     {
         var folder = OutputFolder.Beside(options.FolderOf(run.Job.ShortName), run.Job.Terms.StartFrom!);
         var path = Path.Combine(folder, "result.json");
         var result = File.Exists(path) ? JobResult.Parse(File.ReadAllBytes(path)) : null;
-        var start = file.NameInFaults(() => TrainingRequest.Inherit(run.Job, earlier, weights, result));
+        var start = file.NameInFaults(() => TrainingRequest.Inherit(run.Job, sourceModel, weights, result));
         return file.Check(run.Job with { Start = start });
     }
 

@@ -19,8 +19,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 
-/// <summary>Gives a simulation its dictionary: the job's own, or else a draft from the table, which the job may amend.
-/// </summary>
+/// <summary>Provides a simulation's data dictionary: the one that the job declares, or else a draft inferred from the
+/// table, with the job's overrides applied.</summary>
 internal sealed class SimulatedColumns
 {
     // A category with more values becomes an input only if the job lists it.
@@ -45,12 +45,7 @@ internal sealed class SimulatedColumns
         _where = source.Where;
         _frame = source.Frame;
         _changes = new DictionaryOverrides(file);
-        _named = new(Wanted.Names, StringComparer.OrdinalIgnoreCase);
-        _named.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
-        var subgroups = file.Trains ? new TrainingRequest(job).Subgroups : [];
-        var read = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
-            .Append(Wanted.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
-        _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
+        _named = ListReferencedColumns(file, job, table);
         if (IsDrafted && file.RunsScript)
             table = DeclareFiles(table, source);
         if (IsDrafted && file.Network is { } network)
@@ -68,8 +63,9 @@ internal sealed class SimulatedColumns
         var check = new DictionaryCheck(table, source);
         if (IsDrafted)
         {
-            var kept = dictionary.Entries.Where(one => IsWanted(one.Name) || !IsGuessed(one.Name) || check.Passes(one));
-            dictionary = new DataDictionary(kept);
+            var keptEntries =
+                dictionary.Entries.Where(one => IsWanted(one.Name) || !IsGuessed(one.Name) || check.Passes(one));
+            dictionary = new DataDictionary(keptEntries);
         }
         table = check.Apply(dictionary);
         Table = table with { Columns = table.Columns.RemoveAll(column => IsIdleAndHuge(column, table.Rows)) };
@@ -91,43 +87,57 @@ internal sealed class SimulatedColumns
     /// <param name="notes">Receives what the user should know.</param>
     public DataDictionary Choose(Cohort cohort, bool trains, List<string> notes)
     {
-        var wanted = cohort.Table.Columns.Where(column => IsWanted(column.Name) || column.HoldsPaths).ToList();
-        var free = wanted.FindAll(column => !_named.Contains(column.Name) && !column.HoldsPaths);
-        var before = notes.Count;
-        foreach (var column in free.Where(column => _dictionary.Find(column.Name) is null))
+        var selectedColumns = cohort.Table.Columns.Where(column => IsWanted(column.Name) || column.HoldsPaths).ToList();
+        var implicitInputs = selectedColumns.FindAll(column => !_named.Contains(column.Name) && !column.HoldsPaths);
+        var firstNewNote = notes.Count;
+        foreach (var column in implicitInputs.Where(column => _dictionary.Find(column.Name) is null))
         {
-            var why = IsDrafted ? DictionaryDraft.ExplainUnfit(column, Table.Rows) : null;
-            notes.Add($"{why ?? $"'{column.Name}' is not in the dictionary."} It is not an input.");
-            wanted.Remove(column);
+            var reason = IsDrafted ? DictionaryDraft.ExplainUnfit(column, Table.Rows) : null;
+            reason ??= $"'{column.Name}' is not in the dictionary.";
+            notes.Add($"{reason} It is not an input.");
+            selectedColumns.Remove(column);
         }
-        foreach (var (column, why) in trains ? Suspect(cohort, [.. free.Intersect(wanted)]) : [])
+        foreach (var (column, reason) in trains ? Suspect(cohort, [.. implicitInputs.Intersect(selectedColumns)]) : [])
         {
             var remedy = IsGuessed(column.Name)
                 ? $"It is not an input. To use it all the same, add it: inputs = [\"*\", \"{column.Name}\"]"
                 : "To leave it out, list the job's inputs";
-            notes.Add($"'{column.Name}' {why}. {remedy}.");
+            notes.Add($"'{column.Name}' {reason}. {remedy}.");
             if (IsGuessed(column.Name))
-                wanted.Remove(column);
+                selectedColumns.Remove(column);
         }
         if (trains && Wanted.Formula is null && _job.Settings.Variables.IsEmpty
             && !_named.Contains(StudyPlan.HospitalColumn)
-            && wanted.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
+            && selectedColumns.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
-                string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,
+                string.Join(' ', notes.Skip(firstNewNote).Prepend("No column is left to be an input of the model.")),
+                _where,
                 "Let the query return measurements of the patients beside the target."));
-        notes.AddRange(wanted.AsParallel().AsOrdered()
+        notes.AddRange(selectedColumns.AsParallel().AsOrdered()
             .Select(column => NumberChecks.Concern(column, Table.Rows)).OfType<string>());
         notes.AddRange(new EncoderCheck(Table).Advise(_dictionary));
         if (!IsDrafted)
             return _dictionary;
-        var draft = _dictionary.Expand(wanted.Select(column => column.Name));
-        var guessed = draft.Entries.Where(entry => IsGuessed(entry.Name)).ToList();
-        notes.AddRange(guessed.SelectMany(DictionaryDraft.Advise));
-        notes.AddRange(guessed.Select(entry => _frame?.ExplainLabels(entry)).OfType<string>());
-        if (_job.HasNoise && guessed.Count > 0)
+        var draft = _dictionary.Expand(selectedColumns.Select(column => column.Name));
+        var inferred = draft.Entries.Where(entry => IsGuessed(entry.Name)).ToList();
+        notes.AddRange(inferred.SelectMany(DictionaryDraft.Advise));
+        notes.AddRange(inferred.Select(entry => _frame?.ExplainLabels(entry)).OfType<string>());
+        if (_job.HasNoise && inferred.Count > 0)
             notes.Add("The ranges and categories of this job come from a dictionary that was drafted from the "
                 + "patients. Epsilon does not cover them. For a real study, agree on a public dictionary.");
         return draft;
+    }
+
+    // The columns that the job lists, or that its derived variables, subgroups and formula read.
+    private HashSet<string> ListReferencedColumns(JobFile file, JobContext job, Table table)
+    {
+        var columns = new HashSet<string>(Wanted.Names, StringComparer.OrdinalIgnoreCase);
+        columns.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
+        var subgroups = file.Trains ? new TrainingRequest(job).Subgroups : [];
+        var names = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
+            .Append(Wanted.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
+        columns.UnionWith(names.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
+        return columns;
     }
 
     private static ListedColumns ListColumns(ModelDesign model) =>
@@ -135,7 +145,8 @@ internal sealed class SimulatedColumns
 
     private bool IsGuessed(string column) => IsDrafted && !_changes.Declares(column);
 
-    // Such a value would end the job, although nothing declares or reads its column.
+    // A value above the numeric limit would fail the job, even in a column that nothing declares or reads. Such a
+    // column is dropped.
     private bool IsIdleAndHuge(Column column, int rows)
     {
         var isDeclared = _dictionary.Find(column.Name) is not null && !IsGuessed(column.Name);
@@ -175,14 +186,14 @@ internal sealed class SimulatedColumns
                 $"Let the query return it under another name too: {name} AS {name}_code."));
         if (table.Find(name) is not { } column)
         {
-            var all = table.Columns.Select(one => one.Name).Where(one => !PatientRoles.IsRole(one)).ToList();
-            var hint = SpellingSuggestion.Of(name, all) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+            var columnNames = table.Columns.Select(one => one.Name).Where(one => !PatientRoles.IsRole(one)).ToList();
+            var hint = SpellingSuggestion.Of(name, columnNames) is { } nearest ? $"Did you mean '{nearest}'? " : "";
             throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
-                _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", all)}."));
+                _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", columnNames)}."));
         }
-        if (IsGuessed(name) && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } why)
+        if (IsGuessed(name) && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } reason)
             throw new FaultException(
-                new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, why));
+                new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, reason));
     }
 
     // The job says what its target is, so nothing about the target's type is guessed.
@@ -191,23 +202,23 @@ internal sealed class SimulatedColumns
         var draft = DictionaryDraft.Propose(table);
         draft = _frame?.Complete(draft) ?? draft;
         var target = Wanted.Target;
-        if (draft.Find(target.Name) is not { } guessed)
+        if (draft.Find(target.Name) is not { } inferred)
             return draft;
         var entry = target.Kind switch
         {
-            OutcomeKind.Class when target.Classes.IsEmpty && guessed.Type == ColumnType.Category => guessed,
+            OutcomeKind.Class when target.Classes.IsEmpty && inferred.Type == ColumnType.Category => inferred,
             OutcomeKind.Class when target.Classes.IsEmpty =>
                 DictionaryDraft.ProposeCategory(table.Find(target.Name)!, table.Rows),
-            OutcomeKind.Class => new DeclaredColumn(guessed.Name, ColumnType.Category)
+            OutcomeKind.Class => new DeclaredColumn(inferred.Name, ColumnType.Category)
             {
                 Values = target.Classes,
-                Missing = guessed.Missing.RemoveRange(target.Classes),
+                Missing = inferred.Missing.RemoveRange(target.Classes),
             },
             OutcomeKind.Binary or OutcomeKind.Survival =>
-                new DeclaredColumn(guessed.Name, ColumnType.Boolean) { Missing = guessed.Missing },
-            _ => guessed,
+                new DeclaredColumn(inferred.Name, ColumnType.Boolean) { Missing = inferred.Missing },
+            _ => inferred,
         };
-        return new DataDictionary(draft.Entries.Replace(guessed, entry));
+        return new DataDictionary(draft.Entries.Replace(inferred, entry));
     }
 
     private List<KeyValuePair<Column, string>> Suspect(Cohort cohort, List<Column> columns)
@@ -218,22 +229,24 @@ internal sealed class SimulatedColumns
         var hasSingleRows = cohort.Patients == Table.Rows;
         var rows = trained.SelectMany(one => one.Rows).Order().ToArray();
         var firstRows = hasSingleRows ? rows : cohort.Together(trained).FirstRows;
-        var rowsOf = trained.ConvertAll(one => one.Rows);
-        var firstRowsOf = trained.ConvertAll(one => one.FirstRows);
+        var rowsByHospital = trained.ConvertAll(one => one.Rows);
+        var firstRowsByHospital = trained.ConvertAll(one => one.FirstRows);
         var reasons = columns.AsParallel().AsOrdered().Select(column => KeyValuePair.Create(column, Explain(column)!));
         return [.. reasons.Where(reason => reason.Value is not null)];
 
         string? Explain(Column column)
         {
-            if (ColumnChecks.Suspicion(column, Wanted.Target, cohort.Table, rows, rowsOf) is { } suspicion)
+            if (ColumnChecks.Suspicion(column, Wanted.Target, cohort.Table, rows, rowsByHospital) is { } suspicion)
                 return suspicion;
-            if (!cohort.HasPatientIds && HospitalChecks.TellsPatients(column, cohort.Table, rows) is { } tells)
-                return tells;
+            if (!cohort.HasPatientIds
+                && HospitalChecks.TellsPatients(column, cohort.Table, rows) is { } identifiesPatients)
+                return identifiesPatients;
             if (column.Words.Length > MaxValues)
                 return $"has more than {MaxValues} different words";
             if (hasSingleRows)
                 return null;
-            return ColumnChecks.NumbersPatients(column, firstRows) ?? ColumnChecks.NumbersPatients(column, firstRowsOf);
+            return ColumnChecks.NumbersPatients(column, firstRows)
+                ?? ColumnChecks.NumbersPatients(column, firstRowsByHospital);
         }
     }
 }

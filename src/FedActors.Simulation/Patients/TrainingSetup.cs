@@ -12,8 +12,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 
-/// <summary>Decides what a training leaves open, prepares its patients, and notes what only a simulation can see. Use
-/// it once.</summary>
+/// <summary>Completes a training job for a simulation: fills in the settings that depend on the data, prepares the
+/// patients, and notes problems that only a simulation can detect. Use each instance once.</summary>
 /// <param name="notes">Receives what the user should know.</param>
 internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options, List<string> notes)
 {
@@ -29,7 +29,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     private string Path => opened.File.Path;
 
-    /// <param name="model">As the job says it.</param>
+    /// <param name="model">The model as the job file specifies it.</param>
     /// <exception cref="FaultException">The job or its data do not allow a run.</exception>
     public SimulatedTraining Complete(TrainableModel model)
     {
@@ -40,8 +40,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         var data = PrepareData(design);
 
         var patients = CountPatients(data);
-        var roomy = MakeRoom(data, model);
-        var run = roomy.Run;
+        var adjustedJob = MakeRoom(data, model);
+        var run = adjustedJob.Run;
         if (run.Model!.NeedsNominalPatients)
             run = opened.File.Check(run.Job with { Start = run.Job.Start with { NominalPatients = patients } });
         opened.RequireHospitals(run);
@@ -52,7 +52,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         else
             model = model.MoveTo(run.Job);
         NoteConcerns(run, design, data);
-        return new SimulatedTraining(roomy, run, model.Count(patients), data)
+        return new SimulatedTraining(adjustedJob, run, model.Count(patients), data)
         {
             LeftOut = DescribeLeftOut(data, design),
         };
@@ -60,8 +60,11 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     private static string ListByHospital(IGrouping<string, PatientsLeftOut> reason)
     {
-        var counts = reason.GroupBy(one => one.Hospital).Select(at =>
-            $"{at.Sum(one => one.Patients):#,0} at {(at.Key.Length > 0 ? at.Key : "no hospital")}");
+        var counts = reason.GroupBy(one => one.Hospital).Select(group =>
+        {
+            var hospital = group.Key.Length > 0 ? group.Key : "no hospital";
+            return $"{group.Sum(one => one.Patients):#,0} at {hospital}";
+        });
         return $"{reason.Key} ({TruncatedList.Of([.. counts], MaxNamed)})";
     }
 
@@ -78,23 +81,24 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         return data;
     }
 
-    // Without differential privacy, the mean is over rows. Privacy protects patients, so noise counts patients.
+    // Without differential privacy, a hospital is weighted by its rows. With it, the privacy unit is the patient, so
+    // patients are counted.
     private int Weigh(HospitalData hospital) => opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
 
     private long CountPatients(FederatedData data)
     {
         var counted = data.Hospitals.Sum(hospital => (long)Weigh(hospital));
-        var said = opened.Job.Settings.Patients;
-        if (said == 0 || said == counted)
+        var declared = opened.Job.Settings.Patients;
+        if (declared == 0 || declared == counted)
             return counted;
         var unit = counted > data.Hospitals.Sum(hospital => (long)hospital.Train.Units) ? " records" : "";
         throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
-            $"The job file says {said} patients, but the hospitals train on {counted}{unit}.",
+            $"The job file says {declared} patients, but the hospitals train on {counted}{unit}.",
             $"{Path}: job.patients", $"Write {counted}, or remove the key: a simulation counts its patients."));
     }
 
-    // The usual cap suits hospitals with some thousand patients. With differential privacy, it also decides how much
-    // noise there is.
+    // Raises the default weight cap if a hospital exceeds it. With differential privacy, the cap also determines the
+    // noise, so it is never raised automatically.
     private OpenedJob MakeRoom(FederatedData data, TrainableModel model)
     {
         var largest = data.Hospitals.MaxBy(Weigh)!;
@@ -112,8 +116,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         notes.Add($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. "
             + $"A federation needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
         var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
-        var roomy = opened.Job with { Settings = settings with { SecureAggregation = secure } };
-        return opened with { Run = opened.File.Check(roomy) };
+        var adjustedJob = opened.Job with { Settings = settings with { SecureAggregation = secure } };
+        return opened with { Run = opened.File.Check(adjustedJob) };
     }
 
     private void NoteConcerns(AnalysisRun run, ModelDesign design, FederatedData data)
@@ -121,12 +125,13 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         notes.AddRange(FindCopies(design).Take(MaxCopies));
         if (run.Job.HasNoise)
             notes.AddRange(CheckAlone(run));
-        int[] trained = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
-        notes.AddRange(new InputNotes(design, new PatientRecords(Cohort.Table, trained, trained).Usable(design))
+        int[] trainingRows = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
+        notes.AddRange(
+            new InputNotes(design, new PatientRecords(Cohort.Table, trainingRows, trainingRows).Usable(design))
             .ListUnknownWords());
-        var idle = opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)).ToList();
-        if (idle.Count > 0)
-            notes.Add(HospitalChecks.ExplainIdle(idle, "left out"));
+        var idleHospitals = opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)).ToList();
+        if (idleHospitals.Count > 0)
+            notes.Add(HospitalChecks.ExplainIdle(idleHospitals, "left out"));
         if (CountUnusedRecords(data) is > 0 and var records)
             notes.Add($"Records without a usable value in the target or in a term: "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
@@ -137,27 +142,28 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         if (Cohort.Patients >= Cohort.Table.Rows || Cohort.Table.Files is not null)
             return 0;
-        var all = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Sum(one => one.Rows.Length);
-        var tested = data.TestsOnTraining ? 0 : data.Test.Rows;
-        var validated = data.Hospitals.Sum(one => one.ValidationRecords!.Rows.Length);
-        return all - data.Hospitals.Sum(one => one.Train.Rows) - validated - tested;
+        var totalRows = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Sum(one => one.Rows.Length);
+        var testRows = data.TestsOnTraining ? 0 : data.Test.Rows;
+        var validationRows = data.Hospitals.Sum(one => one.ValidationRecords!.Rows.Length);
+        return totalRows - data.Hospitals.Sum(one => one.Train.Rows) - validationRows - testRows;
     }
 
     private IEnumerable<string> FindCopies(ModelDesign design) =>
         from hospital in Cohort.Hospitals
         from input in design.Columns
-        let own = hospital.Train
-        let why = ColumnChecks.NearCopy(own.Table.Find(input.Name)!, design.Target, own.Table, own.Rows)
-        where why is not null
-        group (Name: $"{hospital.Hospital}", Why: why) by input.Name into same
-        let hospitals = TruncatedList.Of([.. same.Select(one => one.Name)])
-        select $"{hospitals}: '{same.Key}' {same.First().Why}. If so, leave the column out.";
+        let training = hospital.Train
+        let reason =
+            ColumnChecks.NearCopy(training.Table.Find(input.Name)!, design.Target, training.Table, training.Rows)
+        where reason is not null
+        group (Name: $"{hospital.Hospital}", Why: reason) by input.Name into findings
+        let hospitals = TruncatedList.Of([.. findings.Select(one => one.Name)])
+        select $"{hospitals}: '{findings.Key}' {findings.First().Why}. If so, leave the column out.";
 
     private List<string> CheckAlone(AnalysisRun run)
     {
         var findings = new FindingNotes();
-        foreach (var own in Cohort.Hospitals)
-            LocalChecks.Run(run, findings.Watch(own, new TabularTrainer(own.Train, own.Test)));
+        foreach (var hospital in Cohort.Hospitals)
+            LocalChecks.Run(run, findings.Watch(hospital, new TabularTrainer(hospital.Train, hospital.Test)));
         return findings.List();
     }
 

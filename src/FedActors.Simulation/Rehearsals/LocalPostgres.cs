@@ -5,10 +5,9 @@ using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;
 
-/// <summary>
-/// A PostgreSQL server on loopback, from the programs that this machine has installed. It has a temporary folder of its
-/// own, because it refuses to run as root, and another user may not reach the rehearsal's folder.
-/// </summary>
+/// <summary>A PostgreSQL server on loopback, started from the locally installed binaries. It uses a separate temporary
+/// folder, because PostgreSQL refuses to run as root, and another user may lack access to the rehearsal's
+/// folder.</summary>
 internal sealed class LocalPostgres : IAsyncDisposable
 {
     /// <summary>The database that <c>initdb</c> creates. Its owner is the user <c>fedactors</c>.</summary>
@@ -74,8 +73,8 @@ internal sealed class LocalPostgres : IAsyncDisposable
     public static string? FindPrograms()
     {
         var onPath = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
-        var versions = VersionFolders.Where(place => Directory.Exists(place.Key))
-            .SelectMany(place => Directory.GetDirectories(place.Key, place.Value).OrderDescending());
+        var versions = VersionFolders.Where(location => Directory.Exists(location.Key))
+            .SelectMany(location => Directory.GetDirectories(location.Key, location.Value).OrderDescending());
         var folders = onPath.Where(Path.IsPathRooted).Concat(versions.Select(version => Path.Combine(version, "bin")));
         if (folders.Select(folder => Path.Combine(folder, "postgres")).FirstOrDefault(File.Exists) is not { } server)
             return null;

@@ -63,12 +63,13 @@ public sealed class RehearsedJob
     public static RehearsedJob Load(SimulationOptions options, long freeBytes, CancellationToken cancellationToken)
     {
         var file = options.OpenFile();
-        if (file.Read().Terms.StartFrom is { } earlier && !file.TestsPlannedJob)
+        if (file.Read().Terms.StartFrom is { } sourceJob && !file.TestsPlannedJob)
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
-                $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
+                $"The job starts from the model of '{sourceJob}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
-                $"Rehearse '{earlier}' with --keep. "
-                    + $"Then send this job to that hub with 'fedactors job run --study {RehearsedStudy.DefaultName}'."));
+                $"Rehearse '{sourceJob}' with --keep. "
+                    + $"Then send this job to that hub with "
+                    + $"'fedactors job run --study {RehearsedStudy.DefaultName}'."));
         var opened = OpenedJob.Open(file, options, cancellationToken);
         var job = new RehearsedJob(opened, opened.Trains ? SimulatedJob.Prepare(opened, options) : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
@@ -100,18 +101,21 @@ public sealed class RehearsedJob
                 + "from its name, so the model can differ from the simulation's.");
         if (cohort.OfNoHospital.Count > 0)
             _notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them.");
-        return [.. cohort.Hospitals.Where(one => sites.ContainsKey(one.Hospital)).Select(Describe)];
+        return [.. cohort.Hospitals.Where(one => sites.ContainsKey(one.Hospital)).Select(CreateHospital)];
 
-        RehearsedHospital Describe(HospitalRecords records)
+        RehearsedHospital CreateHospital(HospitalRecords records)
         {
-            // A node refuses a public number far below its true one, even if the job uses only a few patients.
-            double all = records.Train.Count + records.Test.Count;
-            var min = (int)Math.Ceiling(all / HospitalPolicy.MostPatientsPerNominal);
-            return new(sites[records.Hospital], records, Math.Max(patients.GetValueOrDefault(records.Hospital), min));
+            // A node refuses a nominal patient count far below the true count, even if the job uses only a few
+            // patients.
+            double totalPatients = records.Train.Count + records.Test.Count;
+            var minNominal = (int)Math.Ceiling(totalPatients / HospitalPolicy.MostPatientsPerNominal);
+            return new(
+                sites[records.Hospital], records, Math.Max(patients.GetValueOrDefault(records.Hospital), minNominal));
         }
     }
 
-    // A researcher has no table. So the text says everything that a simulation reads from the table.
+    // The researcher has no access to the table. So the job file states everything that a simulation would infer from
+    // it.
     private string WriteForHub()
     {
         var file = Opened.File;
@@ -139,7 +143,7 @@ public sealed class RehearsedJob
 
     private void DescribeTraining(JsonObject job, TrainableModel model)
     {
-        // A hospital's public number can be above its true one.
+        // A hospital's nominal patient count can exceed its true count, so the total is stated explicitly.
         if (model.Weights.NeedsNominalPatients)
             job["patients"] = model.Patients;
         var secure = Job.Settings.SecureAggregation;
@@ -149,7 +153,7 @@ public sealed class RehearsedJob
             section["weight-cap"] = secure.WeightCap;
             section["ring-bits"] = secure.RingBits;
         }
-        // The nodes get the simulation's choice as a column held_out, and refuse a share beside it.
+        // The nodes get the simulation's split as the column held_out, and would refuse a held-out proportion as well.
         if (Opened.Run.Limits.HeldOut > 0)
             job["evaluation"]?.AsObject().Remove("held-out");
     }

@@ -71,13 +71,13 @@ internal sealed class Comparison : IDisposable
             Folder.Empty();
         }
 
-        // FedActors trains the other models at the same time. A script would compete with itself, for example for a
-        // GPU.
+        // Built-in models train their baselines concurrently. A script's baselines would compete with it for resources
+        // such as a GPU.
         if (Compares && IsBuiltIn)
             _others = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
     }
 
-    /// <summary>Gives the federation its journal, and the held-out patients for the figures of each round.</summary>
+    /// <summary>Adds the journal's storage, and the held-out patients on whom each round is evaluated.</summary>
     public FederationSetup AddTo(FederationSetup setup) => setup with
     {
         Storage = SimulationStorage.In(Folder.Path),
@@ -88,7 +88,7 @@ internal sealed class Comparison : IDisposable
 
     public void Note(string text) => _observer.Note(text);
 
-    /// <summary>Gives all models of the comparison the filled values of the federated one.</summary>
+    /// <summary>Makes all baseline models use the imputed values of the federated model.</summary>
     public void AdoptFills(JobResult result)
     {
         var refilled = _job.Refill(result.ModelFacts!.Design);
@@ -128,17 +128,17 @@ internal sealed class Comparison : IDisposable
         if (_others is { IsCompleted: false })
             _observer.Note("The model is saved. The models for the comparison are not ready yet.");
 
-        var trial = await TestPredictions.RunAsync(_job, model.Weights, Folder.Trainers, cancellationToken);
+        var testPredictions = await TestPredictions.RunAsync(_job, model.Weights, Folder.Trainers, cancellationToken);
 
         // A script may send neither predictions nor metrics. Then there is nothing to compare.
-        var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
+        var isMeasured = testPredictions.All.Truth.Rows > 0 || testPredictions.All.Own.Any(sums => sums.Patients > 0);
         var compares = Compares && isMeasured;
-        var others = compares
+        var baselines = compares
             ? await TrainOthersAsync(cancellationToken).WaitAsync(cancellationToken)
             : Baselines.LeftOut(_job.Data);
 
-        var summary = RunMetrics.SummaryOf(_job, model, trial, _threshold, finished, others, privacy);
-        var remarks = ListRemarks(summary, result, trial).ToList();
+        var summary = RunMetrics.SummaryOf(_job, model, testPredictions, _threshold, finished, baselines, privacy);
+        var remarks = ListRemarks(summary, result, testPredictions).ToList();
         summary = summary with
         {
             Warnings = [.. result.Warnings.Select(warning => $"{warning}"), .. findings, .. remarks],
@@ -146,20 +146,20 @@ internal sealed class Comparison : IDisposable
             SetupSha256 = _identity.Setup,
             PlanSha256 = $"{_identity.Job.Hash}",
         };
-        var untold = result.Warnings.Where(one => !_rounds.Told.Contains(one.Text)).Select(one => $"{one}");
-        foreach (var note in untold.Concat(findings).Concat(remarks))
+        var unreportedWarnings = result.Warnings.Where(one => !_rounds.Told.Contains(one.Text)).Select(one => $"{one}");
+        foreach (var note in unreportedWarnings.Concat(findings).Concat(remarks))
             _observer.Note(note);
         return report with
         {
             Notes = report.Notes.AddRange(remarks),
-            Comparison = CreateView(summary, result, model, trial, cancellationToken),
+            Comparison = CreateView(summary, result, model, testPredictions, cancellationToken),
         };
     }
 
     public ComparedRun Describe(RunSummary summary, FinishedJob finished)
     {
-        var words = CaseNouns.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
-        return new ComparedRun(summary, [.. _rounds.Lines], words, WasFinished(finished), _rounds.CommittedBefore)
+        var nouns = CaseNouns.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
+        return new ComparedRun(summary, [.. _rounds.Lines], nouns, WasFinished(finished), _rounds.CommittedBefore)
         {
             Warning = Model.FindWarning(RoundRecord.ListIterations(finished.Rounds)),
         };
@@ -177,15 +177,16 @@ internal sealed class Comparison : IDisposable
     private bool WasFinished(FinishedJob finished) =>
         _rounds.CommittedBefore == RoundRecord.ListIterations(finished.Rounds).Length;
 
-    // Repeating loses nothing: it gives the same rounds. But noise would cost budget, and a script may take days.
+    // Whether a finished run may be repeated from scratch. A built-in job without differential privacy reproduces the
+    // same rounds. With differential privacy it would spend budget again, and a script may take days.
     private bool CanRepeat()
     {
         if (!IsBuiltIn || _job.Run.Job.HasNoise)
             return false;
-        var earlier = _results.Read()?.Summary;
-        if (earlier?.SetupSha256 != _identity.Setup || earlier.Rounds > Model.Schedule.LastRound)
+        var storedSummary = _results.Read()?.Summary;
+        if (storedSummary?.SetupSha256 != _identity.Setup || storedSummary.Rounds > Model.Schedule.LastRound)
             return false;
-        return earlier.PlanSha256 != $"{_identity.Job.Hash}";
+        return storedSummary.PlanSha256 != $"{_identity.Job.Hash}";
     }
 
     private Task<Baselines> TrainOthersAsync(CancellationToken cancellationToken)
@@ -196,51 +197,52 @@ internal sealed class Comparison : IDisposable
         return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancellationToken);
     }
 
-    private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, TestPredictions trial)
+    private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, TestPredictions testPredictions)
     {
-        if (trial.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
+        if (testPredictions.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
             yield return $"The {RunMetrics.NameMainMetric(Model)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
         if (result is { AllHaveTrained: true, Metrics: null }
             && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
             yield return "The federated model has also trained on the hospitals' test patients, as it would on real "
                 + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
-        if (result.KeptRound is { } kept)
-            yield return $"The job keeps the model of round {kept:#,0} of {summary.Rounds:#,0}.";
-        if (!trial.All.Undeclared.IsEmpty)
+        if (result.KeptRound is { } keptRound)
+            yield return $"The job keeps the model of round {keptRound:#,0} of {summary.Rounds:#,0}.";
+        if (!testPredictions.All.Undeclared.IsEmpty)
             yield return "The job does not declare these metrics of the script, so they stay at the hospitals: "
-                + $"{UntrustedText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.";
+                + $"{UntrustedText.Safe(string.Join(", ", testPredictions.All.Undeclared))}. "
+                + "Declare them in evaluation.metrics.";
     }
 
     private ComparisonView CreateView(
-        RunSummary summary, JobResult result, TrainedModel model, TestPredictions trial,
+        RunSummary summary, JobResult result, TrainedModel model, TestPredictions testPredictions,
         CancellationToken cancellationToken)
     {
         var plural = ResultText.Capital(_job.Opened.Source.Story.Plural);
         var view = new ComparisonView(
             summary, [.. _rounds.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], WriteCommand())
         {
-            Pictures = trial.Pictures,
+            Pictures = testPredictions.Pictures,
             PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Design, plural),
         };
-        if (trial.All.Truth.Rows == 0)
+        if (testPredictions.All.Truth.Rows == 0)
             return view;
         if (IsBuiltIn)
-            view = view with { Images = FillGallery(trial.All, cancellationToken) };
-        var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
+            view = view with { Images = FillGallery(testPredictions.All, cancellationToken) };
+        var needsLocalEvaluation = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
             || _job.Cohort.OfNoHospital.Count > 0;
-        if (knowsMore && summary.Patients.HeldOut > 0)
-            view = view with { Test = Model.Evaluate(trial.All, _threshold) };
+        if (needsLocalEvaluation && summary.Patients.HeldOut > 0)
+            view = view with { Test = Model.Evaluate(testPredictions.All, _threshold) };
         return view;
     }
 
-    private ImageGallery FillGallery(Predictions answers, CancellationToken cancellationToken)
+    private ImageGallery FillGallery(Predictions predictions, CancellationToken cancellationToken)
     {
-        var gallery = new ImageGallery(answers, Model.Facts.Classes, _threshold);
-        var tests = PatientRecords.All(_job.Data.TestRecords);
-        if (tests.Table.Files is not { } files)
+        var gallery = new ImageGallery(predictions, Model.Facts.Classes, _threshold);
+        var testRecords = PatientRecords.All(_job.Data.TestRecords);
+        if (testRecords.Table.Files is not { } files)
             return gallery;
-        string[] names = [.. gallery.Rows.Select(row => files.Text(tests.Rows[row]) ?? "")];
+        string[] names = [.. gallery.Rows.Select(row => files.Text(testRecords.Rows[row]) ?? "")];
         var images = ImagePreviews.Create(names, _job.Opened.Source.Folders, cancellationToken);
         foreach (var (row, name, image) in gallery.Rows.Zip(names, images))
             gallery.Add(row, name, image);
@@ -249,11 +251,12 @@ internal sealed class Comparison : IDisposable
 
     private string WriteCommand()
     {
-        var set = string.Concat(_options.Overrides.Select(pair => $" --set {Quote($"{pair.Key}={pair.Value}")}"));
+        var setOptions =
+            string.Concat(_options.Overrides.Select(pair => " --set " + Quote($"{pair.Key}={pair.Value}")));
         var data = _options.DataDirectory is { } directory ? $" --data {Quote(directory)}" : "";
         var fold = _options.Fold is var (parts, part) ? $" --folds {parts}  # part {part + 1} is this model" : "";
         var unseen = _options.LeavesHospitalsOut ? $" {UnseenHospitals.Option}" : "";
-        return $"fedactors simulate {Quote(_options.JobFile)}{data}{set}{unseen}{fold}";
+        return $"fedactors simulate {Quote(_options.JobFile)}{data}{setOptions}{unseen}{fold}";
 
         // A shell would split or expand other characters.
         static string Quote(string text) => text.All(one => char.IsLetterOrDigit(one) || "=./_-:,".Contains(one))

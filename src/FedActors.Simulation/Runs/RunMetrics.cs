@@ -17,7 +17,8 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Runs;
 
-/// <summary>Turns the records and models of a simulation into the figures of its result files.</summary>
+/// <summary>Computes the metrics and summaries of a simulation's result files from its round records and
+/// models.</summary>
 internal static class RunMetrics
 {
     private const string Untested =
@@ -25,28 +26,30 @@ internal static class RunMetrics
             + "docs/trainers.md shows how to send them.";
 
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
-    /// <param name="trial">The federated model on the test patients.</param>
+    /// <param name="testPredictions">The federated model's predictions for the test patients.</param>
     public static RunSummary SummaryOf(
-        SimulatedTraining job, TrainedModel file, TestPredictions trial, double threshold, FinishedJob model,
+        SimulatedTraining job, TrainedModel trainedModel, TestPredictions testPredictions, double threshold,
+        FinishedJob model,
         Baselines baselines, SimulatedPrivacy privacy)
     {
         var schedule = job.Model.Schedule;
         var data = job.Data;
         var records = RoundRecord.ListIterations(model.Rounds);
-        var federated = MetricsOf(data, trial, threshold);
-        var truth = trial.All.Truth.Rows > 0 ? trial.All.Truth : data.Test.Outcomes;
-        var difference = baselines.PooledParameters.IsEmpty
+        var federated = MetricsOf(data, testPredictions, threshold);
+        var outcomes = testPredictions.All.Truth.Rows > 0 ? testPredictions.All.Truth : data.Test.Outcomes;
+        var maxWeightDifference = baselines.PooledParameters.IsEmpty
             ? double.NaN
-            : file.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
+            : trainedModel.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
         var hospitals = data.Hospitals.Select(hospital => hospital.Hospital).ToArray();
         var modelRound = model.Result.KeptRound ?? records.Length;
-        var tests = model.Rounds.ListEvaluations().Select(test => new HospitalsEvaluation(test.Key, test.Value));
+        var evaluations = model.Rounds.ListEvaluations()
+            .Select(evaluation => new HospitalsEvaluation(evaluation.Key, evaluation.Value));
         return new RunSummary(
             job.Run.Job.ShortName, job.Run.Job.Terms.Seed, schedule.Algorithm, hospitals.Length,
-            records.Length, file.Weights.Length,
+            records.Length, trainedModel.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
-            baselines.Pooled with { MaxWeightDifference = difference },
+            baselines.Pooled with { MaxWeightDifference = maxWeightDifference },
             baselines.Alone,
             baselines.Ensemble,
             model.Result.SecureAggregation!,
@@ -54,25 +57,25 @@ internal static class RunMetrics
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
             $"{model.Weights.Hash}",
-            new HeldOutSummary(truth.Rows, truth.Labels.Count(1.0)),
+            new HeldOutSummary(outcomes.Rows, outcomes.Labels.Count(1.0)),
             PeakMemoryMb(),
             modelRound,
             StoppedEarly: schedule.OpenEnd is null && records.Length < schedule.LastRound,
-            tests.Where(test => test.Round <= modelRound).MaxBy(test => test.Round))
+            evaluations.Where(evaluation => evaluation.Round <= modelRound).MaxBy(evaluation => evaluation.Round))
         {
-            Patients = CountAsTrained(PatientsOf(job, file.Design), job, model.Result),
+            Patients = CountAsTrained(PatientsOf(job, trainedModel.Design), job, model.Result),
             WithoutNoise = baselines.WithoutNoise,
             ModelSha256 = model.Result.ModelSha256!,
             Threshold = job.Model.Facts.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
-                ? AtSpecificity(trial.All, job.Model.Specificity)
+                ? AtSpecificity(testPredictions.All, job.Model.Specificity)
                 : null,
         };
     }
 
-    /// <param name="parts">The budget of all attempts up to this round. For a hospital that missed some, the line's
-    /// epsilon is an upper bound.</param>
-    public static RoundLine LineOf(SimulatedTraining job, RoundRecord record, long parts)
+    /// <param name="chargedReleases">The releases charged by all attempts up to this round. For a hospital that missed
+    /// some of them, the line's epsilon is an upper bound.</param>
+    public static RoundLine LineOf(SimulatedTraining job, RoundRecord record, long chargedReleases)
     {
         var metrics = HeldOutEvaluation.FindMetrics(record);
         var dropped = record.Dropped.Select(drop =>
@@ -81,7 +84,7 @@ internal static class RunMetrics
             record.Id.Round, record.Id.Attempt, [.. record.Included.Select(hospital => $"{hospital}")], [.. dropped],
             record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
             record.Duration.TotalMilliseconds, $"{record.Model}",
-            job.Run.Budget?.ComputeEpsilon(parts) ?? 0, metrics?.LogLoss ?? double.NaN)
+            job.Run.Budget?.ComputeEpsilon(chargedReleases) ?? 0, metrics?.LogLoss ?? double.NaN)
         {
             MacroAuroc = metrics?.MacroAuroc,
             Rmse = metrics?.Rmse,
@@ -96,34 +99,34 @@ internal static class RunMetrics
 
     private static ImmutableArray<string> ListCaveats(SimulatedTraining job)
     {
-        if (!job.Run.Job.HasNoise || job.Run.Job.Terms.StartFrom is not { } earlier)
+        if (!job.Run.Job.HasNoise || job.Run.Job.Terms.StartFrom is not { } sourceJob)
             return [];
-        return [$"Epsilon does not cover the model of '{earlier}', from which this job started. For "
+        return [$"Epsilon does not cover the model of '{sourceJob}', from which this job started. For "
             + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them."];
     }
 
-    private static ComparedMetrics MetricsOf(FederatedData data, TestPredictions trial, double threshold)
+    private static ComparedMetrics MetricsOf(FederatedData data, TestPredictions testPredictions, double threshold)
     {
-        if (ComparedMetrics.Of(trial.All, threshold) is not { } all)
+        if (ComparedMetrics.Of(testPredictions.All, threshold) is not { } all)
             return ComparedMetrics.Fail(data.Test.Rows, Untested) with { ByHospital = [] };
         var byHospital = new List<ComparedMetrics>();
         foreach (var (at, one) in data.Hospitals.Index().Where(one => one.Item.Test.Rows > 0))
         {
-            if (ComparedMetrics.Of(trial.AtHospital(at), threshold) is { } federated)
+            if (ComparedMetrics.Of(testPredictions.AtHospital(at), threshold) is { } federated)
                 byHospital.Add(federated with { Hospital = $"{one.Hospital}" });
         }
         return all with { ByHospital = byHospital };
     }
 
-    // If the hospitals' test patients have trained, no text may call the test patients held out.
+    // If the final model was trained on all patients, count the test patients as trained, not as held out.
     private static PatientsSummary CountAsTrained(PatientsSummary patients, SimulatedTraining job, JobResult result)
     {
         var cohort = job.Cohort;
         var design = result.ModelFacts!.Design;
-        var tested = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Test.Usable(design))]);
-        if (!result.AllHaveTrained || tested == 0)
+        var testPatients = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Test.Usable(design))]);
+        if (!result.AllHaveTrained || testPatients == 0)
             return patients;
-        return patients with { Trained = patients.Trained + tested, HeldOut = 0 };
+        return patients with { Trained = patients.Trained + testPatients, HeldOut = 0 };
     }
 
     private static PatientsSummary PatientsOf(SimulatedTraining job, ModelDesign design)
@@ -141,9 +144,9 @@ internal static class RunMetrics
         };
     }
 
-    private static SensitivityAt AtSpecificity(Predictions answers, double specificity)
+    private static SensitivityAt AtSpecificity(Predictions predictions, double specificity)
     {
-        var point = RocCurve.Of(answers.Answers.Span, answers.Truth.Labels).At(specificity);
+        var point = RocCurve.Of(predictions.Answers.Span, predictions.Truth.Labels).At(specificity);
         return new SensitivityAt(point.Specificity, point.Sensitivity, point.Threshold);
     }
 

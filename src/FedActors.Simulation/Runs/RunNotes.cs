@@ -5,8 +5,8 @@ using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Simulation.Runs;
 
-/// <summary>Explains the table of a run to doctors: what its figures mean, which hospitals were missing, and what is
-/// not protected.</summary>
+/// <summary>Explains a run's results to clinicians: what the metrics mean, which hospitals dropped out, and which
+/// privacy protections applied.</summary>
 public static class RunNotes
 {
     /// <summary>One or two sentences in each entry.</summary>
@@ -40,14 +40,14 @@ public static class RunNotes
         var federated = summary.Federated;
         foreach (var metric in federated.ListLeading())
         {
-            var between = ResultText.Between(federated.FindInterval(metric), value => ResultText.Of(metric, value));
-            if (between.Length > 0)
-                yield return $"95 % interval of the federated model's {MetricInfo.Of(metric).Name}: {between}.";
+            var interval = ResultText.Between(federated.FindInterval(metric), value => ResultText.Of(metric, value));
+            if (interval.Length > 0)
+                yield return $"95 % interval of the federated model's {MetricInfo.Of(metric).Name}: {interval}.";
         }
         var isBinary = federated.Missed is not null;
-        var explained = isBinary ? federated.Own.Select(own => own.Metric) : ComparisonColumns.MetricsOf(federated);
-        foreach (var figure in explained.Select(MetricInfo.Of))
-            yield return $"{figure.Name}: {figure.Meaning}";
+        var metrics = isBinary ? federated.Own.Select(custom => custom.Metric) : ComparisonColumns.MetricsOf(federated);
+        foreach (var metricInfo in metrics.Select(MetricInfo.Of))
+            yield return $"{metricInfo.Name}: {metricInfo.Meaning}";
         if (federated.CIndex is not null)
             yield return "This comparison pools the held-out patients. The result's own C-index compares only patients "
                 + "of the same hospital.";
@@ -73,8 +73,9 @@ public static class RunNotes
         foreach (var group in privacy.ByHospital.GroupBy(one => (one.Epsilon, one.Delta, one.Budget))
             .OrderByDescending(group => group.Key.Epsilon))
         {
-            var who = NameHospitals([.. group.Select(one => one.Hospital)], privacy.ByHospital.Length);
-            yield return $"Spent in the ledgers of this run by {who}: epsilon {ResultText.Bound(group.Key.Epsilon)} "
+            var hospitalList = NameHospitals([.. group.Select(one => one.Hospital)], privacy.ByHospital.Length);
+            yield return $"Spent in the ledgers of this run by {hospitalList}: "
+                + $"epsilon {ResultText.Bound(group.Key.Epsilon)} "
                 + $"of {ResultText.Bound(group.Key.Budget)} at delta {ResultText.Bound(group.Key.Delta)}; "
                 + $"{NumberText.Of(group.First().Left, 4)} left.";
         }
@@ -82,22 +83,22 @@ public static class RunNotes
 
     private static string NameMissing(ComparedRun outcome)
     {
-        var missed = outcome.Rounds
+        var dropouts = outcome.Rounds
             .SelectMany(line => line.Dropped)
             .GroupBy(dropped => (dropped.Hospital, dropped.Reason))
             .OrderByDescending(group => group.Count()).ThenBy(group => group.Key.Hospital, StringComparer.Ordinal)
             .Select(group => $"{group.Key.Hospital} dropped out of {group.Count():#,0} ({group.Key.Reason})")
             .ToList();
-        if (missed.Count == 0)
+        if (dropouts.Count == 0)
             return "the others were not invited to every round";
-        var shown = string.Join("; ", missed.Take(5));
-        return missed.Count <= 5 ? shown : $"{shown}; and {missed.Count - 5:#,0} more in the report";
+        var shown = string.Join("; ", dropouts.Take(5));
+        return dropouts.Count <= 5 ? shown : $"{shown}; and {dropouts.Count - 5:#,0} more in the report";
     }
 
-    private static string NameHospitals(List<string> hospitals, int all)
+    private static string NameHospitals(List<string> hospitals, int totalHospitals)
     {
-        if (hospitals.Count == all)
-            return $"each of the {all:#,0} hospitals";
+        if (hospitals.Count == totalHospitals)
+            return $"each of the {totalHospitals:#,0} hospitals";
         if (hospitals.Count <= 5)
             return string.Join(", ", hospitals);
         return $"{hospitals[0]} and {hospitals.Count - 1:#,0} more";

@@ -28,12 +28,12 @@ public sealed class SimulationRun
     private readonly ConcurrentDictionary<string, bool> _logged = [];
 
     private SimulationRun(
-        SimulatedJob job, SimulationOptions options, Comparison? comparison = null, UnseenHospitals? unseen = null)
+        SimulatedJob job, SimulationOptions options, Comparison? comparison = null, UnseenHospitals? leaveOneOut = null)
     {
         _job = job;
         _options = options;
         _comparison = comparison;
-        _unseen = unseen;
+        _unseen = leaveOneOut;
     }
 
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run, or a sum ends the job.
@@ -51,9 +51,11 @@ public sealed class SimulationRun
         var opened = OpenedJob.Open(file, options, cancellationToken).FitMasks();
         await using var network = opened.OpenRunner(observer.Note);
         var job = SimulatedJob.Prepare(await opened.ReadFilesAsync(network?.Runner, cancellationToken), options);
-        var unseen = options.LeavesHospitalsOut ? new UnseenHospitals(job, options, observer, TrainFoldAsync) : null;
+        var leaveOneOut = options.LeavesHospitalsOut
+            ? new UnseenHospitals(job, options, observer, TrainFoldAsync)
+            : null;
         using var comparison = job.Training is { } training ? new Comparison(job, training, options, observer) : null;
-        return await new SimulationRun(job, options, comparison, unseen).RunAsync(cancellationToken);
+        return await new SimulationRun(job, options, comparison, leaveOneOut).RunAsync(cancellationToken);
     }
 
     // A fold keeps no journal and no ledger. Masks would take time, and change no sum.
@@ -62,7 +64,7 @@ public sealed class SimulationRun
     {
         var run = new SimulationRun(fold, options);
         using var privacy = run.OpenLedgers();
-        return await run.FederateAsync(privacy, masks: false, cancellationToken);
+        return await run.FederateAsync(privacy, usesMasks: false, cancellationToken);
     }
 
     private async Task<RunOutcome> RunAsync(CancellationToken cancellationToken)
@@ -70,7 +72,7 @@ public sealed class SimulationRun
         _comparison?.Begin(cancellationToken);
         using var privacy = OpenLedgers();
         PageRenderer.WarmUp(_job.Training?.Model.Facts);
-        var finished = await FederateAsync(privacy, masks: null, cancellationToken);
+        var finished = await FederateAsync(privacy, usesMasks: null, cancellationToken);
 
         var result = finished.Result;
         var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Job.ShortName));
@@ -112,14 +114,14 @@ public sealed class SimulationRun
     }
 
     private async Task<FinishedJob> FederateAsync(
-        SimulatedPrivacy privacy, bool? masks, CancellationToken cancellationToken)
+        SimulatedPrivacy privacy, bool? usesMasks, CancellationToken cancellationToken)
     {
         var setup = new FederationSetup
         {
             Analyses = _options.Catalog.Create,
             Privacy = privacy,
             Start = _job.Start,
-            Masks = masks,
+            Masks = usesMasks,
             Outages = _options.Outages,
         };
         var scratch = Directory.CreateTempSubdirectory("fedactors-");
@@ -149,7 +151,7 @@ public sealed class SimulationRun
         _options.Watch(progress);
     }
 
-    // The scripts of all hospitals often say the same.
+    // Logs each distinct text once, because the scripts of all hospitals often print the same.
     private void Log(string text)
     {
         if (_logged.TryAdd(text, true))

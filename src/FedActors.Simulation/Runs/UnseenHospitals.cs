@@ -29,7 +29,7 @@ namespace FedActors.Simulation.Runs;
 internal delegate Task<FinishedJob> TrainFold(
     SimulatedJob fold, SimulationOptions options, CancellationToken cancellationToken);
 
-/// <summary>Tests a training at hospitals that took no part in it.</summary>
+/// <summary>Evaluates a training by leave-one-hospital-out cross-validation.</summary>
 public sealed class UnseenHospitals
 {
     /// <summary>The option of <c>fedactors simulate</c>.</summary>
@@ -52,8 +52,8 @@ public sealed class UnseenHospitals
         if (options.Fold is not null)
             throw Refuse("Each hospital tests with all its patients, so --folds would change nothing there.",
                 "Leave out one of the two options.");
-        if (_whole.Run.Job.Terms.StartFrom is { } earlier)
-            throw Refuse($"The job starts from the model of '{earlier}', which may have seen every hospital.",
+        if (_whole.Run.Job.Terms.StartFrom is { } sourceJob)
+            throw Refuse($"The job starts from the model of '{sourceJob}', which may have seen every hospital.",
                 "Leave out start-from, or the option.");
         if (_whole.Model.Facts.Design.Columns.Any(input => ReadsHospital(input.Name)))
             throw Refuse("The hospital is an input of the model, so the model cannot predict for another one.",
@@ -106,8 +106,8 @@ public sealed class UnseenHospitals
     private async Task<UnseenHospital> TestAsync(
         HospitalId hospital, string folder, CancellationToken cancellationToken)
     {
-        var own = Cohort.Hospitals.Single(one => one.Hospital == hospital);
-        var patients = PatientRecords.All([own.Train, own.Validation, own.Test]);
+        var leftOutHospital = Cohort.Hospitals.Single(one => one.Hospital == hospital);
+        var patients = PatientRecords.All([leftOutHospital.Train, leftOutHospital.Validation, leftOutHospital.Test]);
         var rows = ListOtherRows(hospital);
         var options = _options with
         {
@@ -125,50 +125,51 @@ public sealed class UnseenHospitals
         // A network's terms have the scales of its fold.
         if (model.Facts.Network is not null)
             test = test with { Model = training.Model };
-        var trial = await TestPredictions.RunAsync(test, model.Weights, folder, cancellationToken);
-        var federated = ComparedMetrics.Of(trial.All, threshold) ?? throw Refuse(
+        var testPredictions = await TestPredictions.RunAsync(test, model.Weights, folder, cancellationToken);
+        var federated = ComparedMetrics.Of(testPredictions.All, threshold) ?? throw Refuse(
             "The script sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
 
-        var others = _options.Compares
+        var baselines = _options.Compares
             ? await BaselineRuns.StartAsync(test, threshold, folder, cancellationToken)
             : Baselines.LeftOut(test.Data);
-        return new UnseenHospital($"{hospital}", federated, others.Alone.Mean, others.Pooled);
+        return new UnseenHospital($"{hospital}", federated, baselines.Alone.Mean, baselines.Pooled);
     }
 
-    // A patient of the hospital may have records at other hospitals too. They leave with her.
+    // Also removes the records that the hospital's patients have at other hospitals.
     private int[] ListOtherRows(HospitalId hospital)
     {
         var dataset = _whole.Opened.Dataset;
-        var own = dataset.Hospitals.Single(one => one.Hospital == hospital);
-        var left = own.Train.Rows.Concat(own.Test.Rows).Select(Identify).ToHashSet();
+        var leftOutHospital = dataset.Hospitals.Single(one => one.Hospital == hospital);
+        var leftOutPatients = leftOutHospital.Train.Rows.Concat(leftOutHospital.Test.Rows).Select(GetPatientKey)
+            .ToHashSet();
         var rows = SelectsHospitals
             ? Cohort.OfHospitals.SelectMany(records => records.Rows).Order()
             : Enumerable.Range(0, dataset.Table.Rows);
-        return [.. rows.Where(row => !left.Contains(Identify(row)))];
+        return [.. rows.Where(row => !leftOutPatients.Contains(GetPatientKey(row)))];
 
-        int Identify(int row) => dataset.PatientIds?.Code(row) ?? row;
+        int GetPatientKey(int row) => dataset.PatientIds?.Code(row) ?? row;
     }
 
-    // Most of these keys count or name the hospitals of the whole job.
+    // Overrides the job keys that would be wrong in a fold, mostly because they count or name hospitals.
     private IEnumerable<KeyValuePair<string, string>> ListChangedKeys(HospitalId hospital)
     {
         var job = _whole.Opened.File.Read();
-        var others = _whole.Data.Hospitals.Length - 1;
-        var count = others.ToString(CultureInfo.InvariantCulture);
+        var otherHospitals = _whole.Data.Hospitals.Length - 1;
+        var count = otherHospitals.ToString(CultureInfo.InvariantCulture);
         // The left-out hospital is the fold's test.
         if (!_whole.Model.NeedsOtherPatients)
         {
             yield return new("job.evaluation.held-out", "0");
             yield return new("job.evaluation.subgroups", "[]");
         }
-        if (job.Participation.Minimum > others)
+        if (job.Participation.Minimum > otherHospitals)
             yield return new("job.participation.minimum", count);
         if (job.Participation.Require.Contains(hospital))
         {
             var required = job.Participation.Require.Remove(hospital).Select(one => $"{one}");
             yield return new("job.participation.require", JsonSerializer.Serialize(required));
         }
-        if (job.Privacy.IsDistributed && job.Privacy.MinimumSurvivors > others)
+        if (job.Privacy.IsDistributed && job.Privacy.MinimumSurvivors > otherHospitals)
             yield return new("job.privacy.minimum-survivors", count);
         if (job.Settings.Patients > 0)
             yield return new("job.patients", "0");
@@ -195,11 +196,11 @@ public sealed class UnseenHospitals
     {
         var design = _whole.Model.Facts.Design;
         var usable = patients.Usable(design);
-        var others = _whole.Data.Hospitals
+        var otherHospitals = _whole.Data.Hospitals
             .Select(one => one with { TrainRecords = one.TrainRecords!.Where(IsOther) })
             .Where(one => one.TrainRecords!.Rows.Length > 0);
         var test = design.Tabulate(usable, _whole.Opened.Source.Where);
-        return _whole with { Data = new FederatedData([.. others], test) { TestRecords = [usable] } };
+        return _whole with { Data = new FederatedData([.. otherHospitals], test) { TestRecords = [usable] } };
 
         bool IsOther(int row) => Array.BinarySearch(otherRows, row) >= 0;
     }

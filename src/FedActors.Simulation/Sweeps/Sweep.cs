@@ -25,29 +25,30 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
     {
         var faults = new List<Fault>();
         if (folds is < 2 or > 100 || repeats is < 1 or > 1000)
-            Refuse("--folds needs 2 to 100 parts, and --repeat needs 1 to 1000 seeds.",
+            AddFault("--folds needs 2 to 100 parts, and --repeat needs 1 to 1000 seeds.",
                 "Write, for example, --folds 5 --repeat 3.");
         var keys = new List<SweptKey>();
         foreach (var text in sweeps)
         {
             if (SweptKey.TryParse(text) is not { } key)
-                Refuse($"'--sweep {text}' is not path=a,b,c.", "Write, for example, --sweep job.training.l2=0.1,1,10.");
+                AddFault(
+                    $"'--sweep {text}' is not path=a,b,c.", "Write, for example, --sweep job.training.l2=0.1,1,10.");
             else if (keys.Exists(other => other.Path == key.Path))
-                Refuse($"Two sweeps set {key.Path}.", "Give all its values in one --sweep.");
+                AddFault($"Two sweeps set {key.Path}.", "Give all its values in one --sweep.");
             else
                 keys.Add(key);
         }
         return faults.Count == 0 ? new Sweep(folds ?? 1, repeats ?? 1, [.. keys]) : throw new FaultException(faults);
 
-        void Refuse(string what, string fix) => faults.Add(new Fault(InputFaults.Usage, what, "command line", fix));
+        void AddFault(string what, string fix) => faults.Add(new Fault(InputFaults.Usage, what, "command line", fix));
     }
 
     /// <summary>Runs everything, one run after the other. A setting that fails gets a row that says so.</summary>
     /// <param name="options">The job. Each run has a folder of its own below the job's folder.</param>
-    /// <param name="say">Receives a line before each run, and the fault of each failed setting.</param>
+    /// <param name="log">Receives a line before each run, and the fault of each failed setting.</param>
     /// <exception cref="FaultException">A setting cannot be read, or all settings fail.</exception>
     public async Task<SweepResult> RunAsync(
-        SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Action<string> say)
+        SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Action<string> log)
     {
         // Read all settings first, so that a wrong value stops the sweep before its first run.
         var settings = ListSettings();
@@ -65,14 +66,14 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
                 foreach (var run in ListRuns(options, setting, job.Seed))
                 {
                     var number = rows.Count * Repeats * Folds + summaries.Count + 1;
-                    say($"Run {number} of {settings.Count * Repeats * Folds}: {run.OutDirectory}");
+                    log($"Run {number} of {settings.Count * Repeats * Folds}: {run.OutDirectory}");
                     summaries.Add((await simulate(run)).Comparison!.Summary);
                 }
                 rows.Add(new SweepRow(name, [.. summaries], Failure: null));
             }
             catch (FaultException e) when (settings.Count > 1)
             {
-                say(e.Message);
+                log(e.Message);
                 rows.Add(new SweepRow(name, [], e));
             }
         }
@@ -93,13 +94,13 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         return job.Terms;
     }
 
-    // If the name cannot spell the values, a hash tells them apart.
+    // If the values had to be shortened or sanitised, a hash keeps the folder names distinct.
     private static string NameFolder(ImmutableArray<KeyValuePair<string, string>> setting)
     {
         var text = string.Concat(setting.Select(pair => $"{pair.Key.Split('.')[^1]}={pair.Value}-"));
-        var safe = string.Concat(text.Where(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '=').Take(80));
+        var safeText = string.Concat(text.Where(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '=').Take(80));
         var hash = $"{Digest.Of(Encoding.UTF8.GetBytes(text))}";
-        return safe == text ? text : $"{safe}{hash[..8]}-";
+        return safeText == text ? text : $"{safeText}{hash[..8]}-";
     }
 
     private IEnumerable<SimulationOptions> ListRuns(
@@ -120,7 +121,8 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
     {
         List<ImmutableArray<KeyValuePair<string, string>>> settings = [[]];
         foreach (var key in Keys)
-            settings = [.. settings.SelectMany(_ => key.Values, (before, value) => before.Add(new(key.Path, value)))];
+            settings = [.. settings.SelectMany(
+                _ => key.Values, (combination, value) => combination.Add(new(key.Path, value)))];
         return settings;
     }
 }

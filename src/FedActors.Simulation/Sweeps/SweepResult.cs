@@ -9,14 +9,14 @@ namespace FedActors.Simulation.Sweeps;
 /// <summary>One row for each setting of a sweep, with means and 95 % intervals over its runs.</summary>
 public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
 {
-    /// <summary>That of the first setting that failed.</summary>
+    /// <summary>The exit code of the first failed setting, or success.</summary>
     public ExitCode ExitCode => Rows.FirstOrDefault(row => row.Failure is not null)?.Failure!.ExitCode ?? ExitCode.Done;
 
     /// <summary>The metrics that any run has.</summary>
     public List<Metric> ListMetrics() =>
         [.. Rows.SelectMany(row => row.Runs).SelectMany(run => ComparisonColumns.MetricsOf(run.Federated)).Distinct()];
 
-    /// <summary>Student's interval for a mean, within the range of the metric.</summary>
+    /// <summary>Returns the mean over the runs with its Student's t interval, clipped to the metric's range.</summary>
     /// <remarks>The runs of a cross-validation share patients. Source of the correction: Nadeau, Bengio, Machine
     /// Learning 2003;52:239.</remarks>
     public MeanMetric Average(Metric metric, SweptModel model)
@@ -27,10 +27,10 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
             return new MeanMetric(values.FirstOrDefault(double.NaN), Interval: null, values.Length, isPartial);
         var mean = values.Average();
         var variance = values.Sum(value => (value - mean) * (value - mean)) / (values.Length - 1.0);
-        var overlap = Sweep.Folds > 1 ? 1.0 / (Sweep.Folds - 1) : 0;
-        var error = Math.Sqrt(variance * (1.0 / values.Length + overlap));
-        var half = StudentT.InvCDF(0, 1, values.Length - 1, 0.975) * error;
-        var interval = (Math.Max(metric.Minimum, mean - half), Math.Min(metric.Maximum, mean + half));
+        var overlapCorrection = Sweep.Folds > 1 ? 1.0 / (Sweep.Folds - 1) : 0;
+        var standardError = Math.Sqrt(variance * (1.0 / values.Length + overlapCorrection));
+        var halfWidth = StudentT.InvCDF(0, 1, values.Length - 1, 0.975) * standardError;
+        var interval = (Math.Max(metric.Minimum, mean - halfWidth), Math.Min(metric.Maximum, mean + halfWidth));
         return new MeanMetric(mean, interval, values.Length, isPartial);
     }
 
@@ -44,9 +44,9 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
             yield return $"'{SweepRow.Unseen}' is the federated model at a hospital that took no part: the mean over "
                 + "the hospitals. The report of each run has every hospital.";
         // The first runs of all settings have the same seed and part, so they should test the same patients.
-        var tested = Rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut);
+        var heldOutCounts = Rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut);
         var sweepsData = Sweep.Keys.Any(key => key.Path.StartsWith("job.data", StringComparison.Ordinal));
-        if (sweepsData && tested.Distinct().Count() > 1)
+        if (sweepsData && heldOutCounts.Distinct().Count() > 1)
             yield return "The settings are tested on different patients. If the queries return the same patients, "
                 + "add a column named patient to each query.";
         var metrics = ListMetrics();

@@ -50,7 +50,7 @@ public sealed class PlannedTestTests : IDisposable
         // A plan that freezes the simulated model says so.
         var notes = new List<string>();
         WriteJob("test", "analysis = validate, model.from = out/fit");
-        StudyFile.Read(study, note: notes.Add);
+        StudyFile.Read(study, onNote: notes.Add);
         Assert.That(notes, Has.One.Contains("'test'"));
 
         // Only a test of other hospitals is external.

@@ -83,8 +83,8 @@ internal static class LedgerCommands
                     new OperatorRequest.ShowPrivacy(), endpoint, terminal, parsed.GetValue(json), cancellationToken);
             }
             var rules = parsed.GetValue(policy) is { } file ? PolicyFile.Read(file) : null;
-            var (read, refusal) = new LedgerMaintenance(path).Read(rules);
-            Show(terminal, parsed.GetValue(json), read, rules?.Lifetime, refusal);
+            var (loadedLedger, refusal) = new LedgerMaintenance(path).Read(rules);
+            Show(terminal, parsed.GetValue(json), loadedLedger, rules?.Lifetime, refusal);
             var fault = refusal?.ToFault(path);
             if (fault is not null && !parsed.GetValue(json))
                 throw new FaultException(fault);
@@ -96,12 +96,12 @@ internal static class LedgerCommands
     public static Command Reconcile(Terminal terminal, Option<bool> json)
     {
         var ledger = Ledger;
-        var who = Required("--operator", "NAME", "The name of the person who is responsible.");
-        var why = Required("--reason", "TEXT", "Why the ledger needs this correction.");
+        var operatorName = Required("--operator", "NAME", "The name of the person who is responsible.");
+        var reason = Required("--reason", "TEXT", "Why the ledger needs this correction.");
         var witness = Optional<string?>("--witness", "HEAD",
             "The newest ledger head that the hub or another hospital knows: number, hash, epsilon and delta, "
                 + "joined by ':'. Default: the head that the ledger recorded.");
-        var shared = Optional<long?>("--shared-up-to", "N",
+        var sharedUpTo = Optional<long?>("--shared-up-to", "N",
             "The last record that this ledger shares with the missing one, such as the last record of the backup. "
                 + "Default: no record is shared, and the whole amount of the head is charged.");
         var epsilon = Optional<double>("--epsilon", "E",
@@ -114,23 +114,24 @@ internal static class LedgerCommands
             "fedactors privacy reconcile --ledger stroke-unit.ledger --operator 'Dr. Ode' "
                 + "--reason 'restored after a fire' --shared-up-to 60")
         {
-            ledger, who, why, witness, shared, epsilon, delta,
+            ledger, operatorName, reason, witness, sharedUpTo, epsilon, delta,
         };
         command.SetAction(parsed =>
         {
             var path = parsed.GetValue(ledger)!;
-            var known = parsed.GetValue(witness) is { } text ? HeadOf(text) : (LedgerHead?)null;
+            var witnessHead = parsed.GetValue(witness) is { } text ? HeadOf(text) : (LedgerHead?)null;
             var charge = new PrivacyBudget(parsed.GetValue(epsilon), parsed.GetValue(delta));
             if (!(charge.Epsilon is >= 0 and <= PrivacyRange.MaxEpsilon && charge.Delta is >= 0 and < 1))
                 throw new FaultException(new Fault(InputFaults.Usage, "The extra charge is out of range. Epsilon and "
                     + "delta must be at least 0, and delta must be below 1.",
                     "command line", "Correct --epsilon and --delta."));
-            foreach (var option in new[] { who, why })
+            foreach (var option in new[] { operatorName, reason })
                 if (string.IsNullOrWhiteSpace(parsed.GetValue(option)) || parsed.GetValue(option)!.Length > 1000)
                     throw new FaultException(new Fault(InputFaults.Usage, $"{option.Name} is empty or too long.",
                         "command line", "Use 1 to 1,000 characters."));
             var correction = new LedgerCorrection(
-                parsed.GetValue(who)!, parsed.GetValue(why)!, known, parsed.GetValue(shared), charge);
+                parsed.GetValue(operatorName)!, parsed.GetValue(reason)!, witnessHead, parsed.GetValue(sharedUpTo),
+                charge);
             var repaired = new LedgerMaintenance(path).Reconcile(correction, terminal.Clock.GetUtcNow());
             Show(terminal, parsed.GetValue(json), repaired, null);
         });
@@ -198,24 +199,24 @@ internal static class LedgerCommands
         return new PrivacyBudget(Math.Max(0, cap.Epsilon - spent.Epsilon), delta);
     }
 
-    private static void Print(TextWriter output, PrivacyLedger ledger, PrivacyBudget cap, bool isOfLedger)
+    private static void Print(TextWriter output, PrivacyLedger ledger, PrivacyBudget cap, bool isCapFromLedger)
     {
-        void Line(string name, string value) => output.WriteLine($"{name,-14}{value}");
-        Line("scope", ledger.Scope);
+        void PrintLine(string name, string value) => output.WriteLine($"{name,-14}{value}");
+        PrintLine("scope", ledger.Scope);
         var spent = ledger.SpentUnder(cap);
-        Line("spent", $"{spent}");
-        var capOf = "set by the policy";
-        if (isOfLedger)
-            capOf = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
-        Line("cap", $"{cap}, {capOf}");
-        Line("left", $"{Left(ledger, cap)}");
+        PrintLine("spent", $"{spent}");
+        var capSource = "set by the policy";
+        if (isCapFromLedger)
+            capSource = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
+        PrintLine("cap", $"{cap}, {capSource}");
+        PrintLine("left", $"{Left(ledger, cap)}");
         if (spent.Epsilon > cap.Epsilon || spent.Delta > cap.Delta)
-            Line("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
+            PrintLine("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
                 + "delta-lifetime above the spent amount.");
-        Line("rounds left", ledger.Grants.Any()
+        PrintLine("rounds left", ledger.Grants.Any()
             ? ledger.Grants.Sum(grant => grant.Left).ToString(CultureInfo.InvariantCulture)
             : "no job has used this ledger yet");
-        Line("head", $"{ledger.Head}");
+        PrintLine("head", $"{ledger.Head}");
         foreach (var grant in ledger.Grants)
         {
             var cost = grant switch
@@ -226,10 +227,10 @@ internal static class LedgerCommands
                 _ => $"{grant.Terms.Cost}",
             };
             var closed = grant.IsClosed ? ", closed" : "";
-            Line("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} parts charged{closed}, "
+            PrintLine("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} parts charged{closed}, "
                 + $"granted {grant.At:yyyy-MM-dd}");
         }
         foreach (var loss in ledger.Reconciliations)
-            Line("reconciled", loss == default ? "without a charge" : $"{loss}");
+            PrintLine("reconciled", loss == default ? "without a charge" : $"{loss}");
     }
 }

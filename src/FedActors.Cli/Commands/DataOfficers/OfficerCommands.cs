@@ -182,9 +182,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         }
         var review = Open(config, officer: "").Review(study);
         var text = review.FindText(job);
-        var kept = new ResultStore(review.Node.Data);
-        var result = kept.Find($"{study}.{job}");
-        var failure = kept.FindFailure($"{study}.{job}");
+        var resultStore = new ResultStore(review.Node.Data);
+        var result = resultStore.Find($"{study}.{job}");
+        var failure = resultStore.FindFailure($"{study}.{job}");
         var isHeld = review.Held.Any(held => held.Name == $"{study}.{job}");
         var document = new
         {
@@ -204,9 +204,10 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             if (failure is not null)
                 terminal.OutputText.WriteLine($"\nA sum has ended the job. {PageSection.Clean(failure)}");
             if (result is not null)
-                PrintResult(result, kept.Locate($"{study}.{job}"));
-            if (review.StudyLog.FindJob($"{study}.{job}") is { } asked && review.ExplainWait(asked) is { } why)
-                terminal.OutputText.WriteLine($"\nJob {job} of {asked.Signed.Author} waits for you. {why}\n"
+                PrintResult(result, resultStore.Locate($"{study}.{job}"));
+            if (review.StudyLog.FindJob($"{study}.{job}") is { } loggedJob
+                && review.ExplainWait(loggedJob) is { } waitReason)
+                terminal.OutputText.WriteLine($"\nJob {job} of {loggedJob.Signed.Author} waits for you. {waitReason}\n"
                     + $"To approve it: fedactors study approve {study} --config {config} --job {job}");
             if (isHeld)
                 terminal.OutputText.WriteLine(
@@ -288,8 +289,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var text = $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. "
             + $"Its access level is {EnumText.Of(review.Level)}. "
             + $"Its {review.Study.Snapshot} has {approval.Patients:#,0} patients.";
-        if (review.Candidate is { } taken)
-            text += $" Opted out: {taken.OptedOut:#,0}.";
+        if (review.Candidate is { } candidate)
+            text += $" Opted out: {candidate.OptedOut:#,0}.";
         var document = new
         {
             Study = name,

@@ -26,30 +26,31 @@ internal static class PolicyCommands
         var job = Optional<string?>("--job", "JOB.conf", "A job's HOCON file. The job gets a study of its own.");
         var ledger = Optional<string?>("--ledger", "FILE",
             "The hospital's privacy ledger. Without this option, the budget counts as unspent.");
-        var question = new JobFileOptions();
+        var jobOptions = new JobFileOptions();
         var command = new CommandWithExample(
             "test",
             "Checks a study or a job against a policy. Exit code 0: an officer could approve the study, or the "
                 + "hospital would take part in the job. Exit code 2: the policy refuses it.",
             "fedactors policy test --policy policy.conf --job samples/breast-tumour/job.conf")
-        { policy, study, job, ledger, question.Data, question.Set };
+        { policy, study, job, ledger, jobOptions.Data, jobOptions.Set };
         command.SetAction((parsed, cancellationToken) =>
         {
-            Option[] ofJob = [job, ledger, question.Data, question.Set];
-            var isAboutJob = ofJob.Any(option => parsed.GetResult(option) is { Implicit: false });
-            if (parsed.GetValue(study) is null ? parsed.GetValue(job) is null : isAboutJob)
+            Option[] jobOnlyOptions = [job, ledger, jobOptions.Data, jobOptions.Set];
+            var isAboutJob = jobOnlyOptions.Any(option => parsed.GetResult(option) is { Implicit: false });
+            var hasStudy = parsed.GetValue(study) is not null;
+            if (hasStudy && isAboutJob || !hasStudy && parsed.GetValue(job) is null)
                 throw new FaultException(new Fault(InputFaults.Usage, "Give either --study or --job.", "command line",
                     "The options --ledger, --data and --set go only with --job."));
             var rules = PolicyFile.Read(parsed.GetValue(policy)!);
             if (parsed.GetValue(study) is { } file)
                 return Task.FromResult((int)TestStudy(rules, file, terminal, parsed.GetValue(json)));
-            var sized = question.Read(parsed, parsed.GetValue(job)!, cancellationToken);
-            var plan = sized.Run;
+            var sizedJob = jobOptions.Read(parsed, parsed.GetValue(job)!, cancellationToken);
+            var plan = sizedJob.Run;
             var test = new PolicyTest(rules, plan)
             {
-                Invited = sized.Size?.Hospitals,
-                Hospitals = sized.Hospitals,
-                Decided = sized.Decided,
+                Invited = sizedJob.Size?.Hospitals,
+                Hospitals = sizedJob.Hospitals,
+                Decided = sizedJob.Decided,
                 Ledger = parsed.GetValue(ledger),
             };
             var verdicts = test.Judge(terminal.Clock.GetUtcNow());
@@ -68,7 +69,7 @@ internal static class PolicyCommands
         var access = StudyAccess.Derive(plan, planned, rules.Updates!.MinimumCount);
         var refusal = access.Check(rules.Updates.MaximumAccess);
         var warnings = planned.SelectMany(job => PolicyTest.ListRefusals(rules, job, plan.Hospitals.Length)
-            .Select(objection => $"The hospital would decline job {job.Job.ShortName}. {objection}")).ToList();
+            .Select(reason => $"The hospital would decline job {job.Job.ShortName}. {reason}")).ToList();
         var document = new
         {
             Allowed = refusal is null,
@@ -110,17 +111,18 @@ internal static class PolicyCommands
         TextWriter output, HospitalPolicy rules, AnalysisRun plan, bool isAllowed, List<RuleVerdict> verdicts)
     {
         foreach (var verdict in verdicts)
-            output.WriteLine(
-                $"{(verdict.Refusal is null ? "holds" : verdict.Refusal.Number.Code()),-8} {verdict.Rule,-28} policy: "
-                    + $"{verdict.Allowed}; job: {verdict.Asked}");
+        {
+            var status = verdict.Refusal?.Number.Code() ?? "holds";
+            output.WriteLine($"{status,-8} {verdict.Rule,-28} policy: {verdict.Allowed}; job: {verdict.Asked}");
+        }
         output.WriteLine();
-        if (verdicts[0].Refusal is { } beyond)
-            output.WriteLine(beyond);
-        var broken = verdicts.Count(verdict => verdict.Refusal is not null);
+        if (verdicts[0].Refusal is { } firstRefusal)
+            output.WriteLine(firstRefusal);
+        var violations = verdicts.Count(verdict => verdict.Refusal is not null);
         output.WriteLine(isAllowed
             ? $"'{rules.Scope}' would take part in '{plan.Job.Name}'."
-            : $"'{rules.Scope}' would decline '{plan.Job.Name}': {broken} of {verdicts.Count} rules "
-                + $"{(broken == 1 ? "is" : "are")} violated.");
+            : $"'{rules.Scope}' would decline '{plan.Job.Name}': {violations} of {verdicts.Count} rules "
+                + $"{(violations == 1 ? "is" : "are")} violated.");
         output.WriteLine($"plan hash {plan.Hash}. The hash changes when the job is put into a study.");
     }
 }

@@ -58,15 +58,15 @@ internal static class PrivacyCommands
     }
 
     /// <summary>The values of one row by parameter, and the accountant's name.</summary>
-    private sealed record Row(IReadOnlyDictionary<string, double> Values, string Accountant)
+    private sealed record EpsilonInput(IReadOnlyDictionary<string, double> Values, string Accountant)
     {
         public double this[string name] => Values[name];
 
         public long Steps => (long)Values["steps"];
     }
 
-    /// <summary>The results as JSON.</summary>
-    private static JsonObject ComputeEpsilon(Row row)
+    /// <summary>Computes the epsilon of a subsampled Gaussian mechanism, composed over the row's steps.</summary>
+    private static JsonObject ComputeEpsilon(EpsilonInput row)
     {
         var spent = Accountants[row.Accountant]
             .Compose(new DpEvent.SampledGaussian(row["sampling-rate"], row["noise-multiplier"], row.Steps))
@@ -100,24 +100,24 @@ internal static class PrivacyCommands
         command.Add(from);
         command.SetAction(parsed =>
         {
-            var given = options.ToDictionary(pair => pair.Key, pair => parsed.GetValue(pair.Value));
-            given[AccountantKey] = parsed.GetValue(accountant);
+            var optionValues = options.ToDictionary(pair => pair.Key, pair => parsed.GetValue(pair.Value));
+            optionValues[AccountantKey] = parsed.GetValue(accountant);
             if (parsed.GetValue(from) is { } file)
             {
-                var table = Table.Read(file);
-                var (rows, faults) = table.Rows(given);
+                var table = InputTable.Read(file);
+                var (rows, faults) = table.ParseRows(optionValues);
                 if (faults.Count > 0)
                     throw new FaultException(faults);
-                var answers = rows.AsParallel().AsOrdered().Select(ComputeEpsilon).ToArray();
-                terminal.Answer(parsed.GetValue(json), new JsonArray([.. answers]),
-                    () => table.Write(terminal.OutputText, answers));
+                var epsilonResults = rows.AsParallel().AsOrdered().Select(ComputeEpsilon).ToArray();
+                terminal.Answer(parsed.GetValue(json), new JsonArray([.. epsilonResults]),
+                    () => table.Write(terminal.OutputText, epsilonResults));
                 return;
             }
 
-            var found = new List<Fault>();
-            var row = ReadRow(key => given[key], key => $"--{key}", found);
-            if (found.Count > 0)
-                throw new FaultException(found);
+            var optionFaults = new List<Fault>();
+            var row = ReadRow(key => optionValues[key], key => $"--{key}", optionFaults);
+            if (optionFaults.Count > 0)
+                throw new FaultException(optionFaults);
             var result = ComputeEpsilon(row);
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(result.ToJsonString(ResultJson.Indented));
@@ -128,16 +128,17 @@ internal static class PrivacyCommands
         return command;
     }
 
-    private static string Format(JsonNode value, Func<double, string> writeNumber) =>
-        value.GetValueKind() == JsonValueKind.Number ? writeNumber(value.GetValue<double>()) : $"{value}";
+    private static string Format(JsonNode value, Func<double, string> formatNumber) =>
+        value.GetValueKind() == JsonValueKind.Number ? formatNumber(value.GetValue<double>()) : $"{value}";
 
     /// <summary>Reads one row's values and adds its faults to <paramref name="faults"/>.</summary>
-    private static Row ReadRow(Func<string, string?> value, Func<string, string> place, List<Fault> faults)
+    private static EpsilonInput ReadRow(
+        Func<string, string?> value, Func<string, string> getLocation, List<Fault> faults)
     {
         var values = new Dictionary<string, double>();
         foreach (var parameter in Parameters)
         {
-            var where = place(parameter.Name);
+            var where = getLocation(parameter.Name);
             if (value(parameter.Name) is not { } text)
                 faults.Add(new Fault(InputFaults.Usage, $"The value of {parameter.Name} is missing.",
                     where, $"Add the value. {parameter.Description}"));
@@ -153,20 +154,20 @@ internal static class PrivacyCommands
         var accountant = value(AccountantKey) is { Length: > 0 } name ? name : "rdp";
         if (!Accountants.ContainsKey(accountant))
             faults.Add(new Fault(InputFaults.UnknownName, $"'{accountant}' is not an accountant of this command.",
-                place(AccountantKey), $"Choose {string.Join(" or ", Accountants.Keys)}."));
-        return new Row(values, accountant);
+                getLocation(AccountantKey), $"Choose {string.Join(" or ", Accountants.Keys)}."));
+        return new EpsilonInput(values, accountant);
     }
 
     /// <summary>The content of a CSV file.</summary>
-    private sealed record Table(string File, string[] Header, RawRow[] Lines)
+    private sealed record InputTable(string File, string[] Header, RawRow[] Lines)
     {
-        public static Table Read(string file)
+        public static InputTable Read(string file)
         {
             try
             {
                 var rows = CsvFile.Rows(file, ',').ToArray();
                 if (rows.Length > 0)
-                    return new Table(file, [.. rows[0].Fields], rows[1..]);
+                    return new InputTable(file, [.. rows[0].Fields], rows[1..]);
                 throw new FaultException(new Fault(CommandFaults.RowMalformed, "The file is empty.",
                     file, "Write a header row, then one row for each calculation."));
             }
@@ -177,19 +178,18 @@ internal static class PrivacyCommands
             }
         }
 
-        public (List<Row> Rows, List<Fault> Faults) Rows(Dictionary<string, string?> given)
+        private List<Fault> CheckHeader(Dictionary<string, string?> optionValues, Dictionary<string, int> columns)
         {
             var faults = new List<Fault>();
-            foreach (var twice in Header.GroupBy(name => name).Where(group => group.Count() > 1))
-                faults.Add(new Fault(InputFaults.DuplicateName, $"The column '{twice.Key}' appears twice.",
+            foreach (var duplicate in Header.GroupBy(name => name).Where(group => group.Count() > 1))
+                faults.Add(new Fault(InputFaults.DuplicateName, $"The column '{duplicate.Key}' appears twice.",
                     $"{File}: line 1", "Keep one of them."));
-            var columns = given.Keys.ToDictionary(name => name, name => Array.IndexOf(Header, name.Replace('-', '_')));
-            foreach (var name in given.Keys)
-                if (columns[name] >= 0 && given[name] is not null)
+            foreach (var name in optionValues.Keys)
+                if (columns[name] >= 0 && optionValues[name] is not null)
                     faults.Add(new Fault(InputFaults.NotAllowedTogether,
                         $"The value is given twice: by --{name} and by a column of the file.",
                         $"{File}: column '{name.Replace('-', '_')}'", "Remove one of them."));
-                else if (columns[name] < 0 && given[name] is null && name != AccountantKey)
+                else if (columns[name] < 0 && optionValues[name] is null && name != AccountantKey)
                     faults.Add(
                         new Fault(AnalysisFaults.MissingColumn, $"There is no column '{name.Replace('-', '_')}'.",
                         $"{File}: line 1", $"Add the column, or set --{name} for all rows."));
@@ -197,10 +197,19 @@ internal static class PrivacyCommands
                 faults.Add(new Fault(InputFaults.DuplicateName,
                     $"The column '{name}' has the same name as a result column.", $"{File}: line 1",
                     "Rename the column."));
+            return faults;
+        }
+
+        public (List<EpsilonInput> Rows, List<Fault> Faults) ParseRows(Dictionary<string, string?> optionValues)
+        {
+            // The index of each parameter's column, or -1 if the file lacks it.
+            var columns =
+                optionValues.Keys.ToDictionary(name => name, name => Array.IndexOf(Header, name.Replace('-', '_')));
+            var faults = CheckHeader(optionValues, columns);
             if (faults.Count > 0)
                 return ([], faults);
 
-            var rows = new List<Row>();
+            var rows = new List<EpsilonInput>();
             foreach (var line in Lines)
             {
                 var problem = line.Problem ?? (line.Fields.Length == Header.Length
@@ -208,7 +217,7 @@ internal static class PrivacyCommands
                     : $"The row has {line.Fields.Length} columns, but the header has {Header.Length}.");
                 if (problem is null)
                     rows.Add(ReadRow(
-                        name => columns[name] < 0 ? given[name] : line.Fields[columns[name]],
+                        name => columns[name] < 0 ? optionValues[name] : line.Fields[columns[name]],
                         name => $"{File}: line {line.Line}, column '{name.Replace('-', '_')}'", faults));
                 else
                     faults.Add(new Fault(CommandFaults.RowMalformed, problem,
@@ -217,18 +226,18 @@ internal static class PrivacyCommands
             return (rows, faults);
         }
 
-        public void Write(TextWriter output, JsonObject[] answers)
+        public void Write(TextWriter output, JsonObject[] epsilonResults)
         {
             using var csv = CsvWriter.Create(output, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
             string[] added = [.. ResultColumns.Except(Header)];
             csv.WriteHeader((string[])[.. Header, .. added]);
-            foreach (var (line, answer) in Lines.Zip(answers))
+            foreach (var (line, epsilonResult) in Lines.Zip(epsilonResults))
             {
-                var results = added.Select(column => Format(answer[column]!, WriteAllDigits));
+                var results = added.Select(column => Format(epsilonResult[column]!, FormatRoundTrip));
                 csv.WriteRecord((string[])[.. line.Fields, .. results]);
             }
         }
 
-        private static string WriteAllDigits(double number) => number.ToString("R", CultureInfo.InvariantCulture);
+        private static string FormatRoundTrip(double number) => number.ToString("R", CultureInfo.InvariantCulture);
     }
 }

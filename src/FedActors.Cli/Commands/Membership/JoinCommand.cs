@@ -49,7 +49,7 @@ internal static class JoinCommand
                 RequireLevel(files, invitation);
             var path = parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal);
             var folder = new IdentityFolder(path) { Keys = Passphrase.CreateKeyFiles(terminal) };
-            // At a node, the variable is meant for backups.
+            // On a node, the passphrase variable is meant for backups, so it does not apply to the key.
             var isPerson = !Enrolment.IsNode(invitation);
             var wantsPassphrase = parsed.GetValue(passphrase) || isPerson && Passphrase.IsInEnvironment(terminal);
             var enrolment = new Enrolment(invitation, folder, options, terminal.ToProgress())
@@ -60,11 +60,11 @@ internal static class JoinCommand
                 PrivacyLedgerFile.CreateWithKey(
                     files.Ledger, PolicyFile.Read(files.Policy), terminal.Clock.GetUtcNow()));
             var code = enrolment.Code;
-            var progress = await enrolment.AskAsync(cancellationToken);
-            if (parsed.GetValue(wait) && progress != EnrolmentStage.Admitted)
+            var stage = await enrolment.AskAsync(cancellationToken);
+            if (parsed.GetValue(wait) && stage != EnrolmentStage.Admitted)
             {
                 await enrolment.WaitAsync(cancellationToken);
-                progress = EnrolmentStage.Admitted;
+                stage = EnrolmentStage.Admitted;
             }
 
             var document = new
@@ -73,13 +73,13 @@ internal static class JoinCommand
                 Role = EnumNames.Of(invitation.Role),
                 Code = code,
                 Fingerprint = $"{enrolment.Fingerprint}",
-                State = EnumNames.Of(progress),
+                State = EnumNames.Of(stage),
                 Identity = folder.Location,
                 Request = folder.RequestFile,
                 Config = Enrolment.IsNode(invitation) ? files.NodeFile : null,
             };
             terminal.Answer(parsed.GetValue(json), document, $"""
-                {DescribeProgress(progress, invitation, folder)}
+                {DescribeProgress(stage, invitation, folder)}
                 Compare this code with the office by telephone: {code}
                 {DescribeNextSteps(invitation, folder, files)}
                 """);
@@ -87,26 +87,27 @@ internal static class JoinCommand
         return command;
     }
 
-    // No file is overwritten. So the option must not be lost in silence.
+    // Existing files are never overwritten. So fail if --maximum-access would otherwise be silently ignored.
     private static void RequireLevel(SiteFiles files, InvitationFile invitation)
     {
         if (invitation.Role != Role.Hospital)
-            throw Refuse("Only a hospital has a policy.", "Leave out the option.");
+            throw CreateUsageFault("Only a hospital has a policy.", "Leave out the option.");
         if (!File.Exists(files.NodeFile) && !File.Exists(files.Policy))
             return;
         var limits = File.Exists(files.Policy) ? PolicyFile.Read(files.Policy).Updates : null;
         if (limits is null || EnumText.Of(limits.MaximumAccess) != files.MaximumAccess)
-            throw Refuse("This hospital has its files already, and they are never overwritten.",
+            throw CreateUsageFault("This hospital has its files already, and they are never overwritten.",
                 "Leave out the option, and set maximum-access in the hospital's policy.");
 
-        static FaultException Refuse(string what, string fix) =>
+        static FaultException CreateUsageFault(string what, string fix) =>
             new(new Fault(InputFaults.Usage, what, "--maximum-access", fix));
     }
 
     private static string ChooseFolder(InvitationFile invitation, string site, Terminal terminal)
     {
-        if (!Enrolment.IsNode(invitation) && terminal.Variable(HubEndpoint.IdentityVariable) is { Length: > 0 } named)
-            return named;
+        if (!Enrolment.IsNode(invitation)
+            && terminal.Variable(HubEndpoint.IdentityVariable) is { Length: > 0 } configuredFolder)
+            return configuredFolder;
         return Path.Combine(site, IdentityFolder.DefaultName);
     }
 
@@ -120,12 +121,12 @@ internal static class JoinCommand
             "--proxy", "Write an address such as http://proxy.example.org:3128. A login belongs in the node file."));
     }
 
-    private static string DescribeProgress(EnrolmentStage progress, InvitationFile invitation, IdentityFolder folder)
+    private static string DescribeProgress(EnrolmentStage stage, InvitationFile invitation, IdentityFolder folder)
     {
         var member = $"'{invitation.Name}' ({EnumNames.Of(invitation.Role)})";
-        if (progress == EnrolmentStage.Admitted)
+        if (stage == EnrolmentStage.Admitted)
             return $"{member} is a member of {invitation.Federation}.";
-        if (progress == EnrolmentStage.Waiting)
+        if (stage == EnrolmentStage.Waiting)
             return $"The hub has the request of {member}. The office must admit it.";
         if (invitation.Role == Role.Hub)
             return $"Carry {folder.RequestFile} to the office, which runs 'fedactors office admit' with it.";

@@ -77,9 +77,9 @@ internal static class OfficeCommands
         command.SetAction(parsed =>
         {
             var authority = Open(parsed.GetValue(office)!, terminal);
-            var chosen = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
+            var chosenRole = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
             var identity = new RealIdentity(parsed.GetValue(fullName)!.Trim(), parsed.GetValue(institution)!.Trim());
-            var files = authority.Invite(parsed.GetValue(names)!, chosen, parsed.GetValue(output)!,
+            var files = authority.Invite(parsed.GetValue(names)!, chosenRole, parsed.GetValue(output)!,
                 parsed.GetValue(days), identity is ("", "") ? null : identity);
             terminal.Answer(parsed.GetValue(json), new { Invitations = files }, $"""
                 {string.Join('\n', files)}
@@ -106,16 +106,16 @@ internal static class OfficeCommands
             "Grants requests to join, and writes the next members file. Each file renews all certificates.",
             "fedactors office admit requests.json")
         { files, codes, days, hubs };
-        var next = new NextFile(command, days);
+        var membersFile = new MembersFileOptions(command, days);
         command.SetAction(parsed =>
         {
-            var authority = Open(next.ReadOffice(parsed), terminal);
+            var authority = Open(membersFile.ReadOffice(parsed), terminal);
             var verdicts = authority.Admit(
                 parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? []);
             var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
             foreach (var verdict in refused)
                 terminal.ProgressText.WriteLine($"Refused the request with the code {verdict.Code}. {verdict.Refusal}");
-            var path = next.Write(parsed, authority);
+            var path = membersFile.Write(parsed, authority);
             Show(verdicts, path, authority, terminal, parsed.GetValue(json));
             return (int)(refused.Count == 0 ? ExitCode.Done : ExitCode.VerificationFailed);
         });
@@ -129,13 +129,13 @@ internal static class OfficeCommands
             "Revokes a member's key or cancels its invitation, and writes the next members file.",
             "fedactors office revoke berlin")
         { name };
-        var next = new NextFile(command);
+        var membersFile = new MembersFileOptions(command);
         command.SetAction(parsed =>
         {
-            var authority = Open(next.ReadOffice(parsed), terminal);
+            var authority = Open(membersFile.ReadOffice(parsed), terminal);
             var revoked = parsed.GetValue(name)!;
             authority.Revoke(revoked);
-            var path = next.Write(parsed, authority);
+            var path = membersFile.Write(parsed, authority);
             var document = new { Revoked = revoked, File = path, authority.Members.Version };
             terminal.Answer(parsed.GetValue(json), document,
                 $"'{revoked}' is revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
@@ -155,12 +155,12 @@ internal static class OfficeCommands
                 + "and writes a members file that ends the fork.",
             "fedactors office catch-up hub-members.json")
         { files };
-        var next = new NextFile(command);
+        var membersFile = new MembersFileOptions(command);
         command.SetAction(parsed =>
         {
-            var authority = Open(next.ReadOffice(parsed), terminal);
+            var authority = Open(membersFile.ReadOffice(parsed), terminal);
             var report = authority.CatchUp(parsed.GetValue(files)!);
-            var path = next.Write(parsed, authority);
+            var path = membersFile.Write(parsed, authority);
             var document = new
             {
                 report.HadMissed,
@@ -229,7 +229,7 @@ internal static class OfficeCommands
     private static Option<string> InvitationFolder() => WithDefault("--out", "DIR", "The folder for invitations.", ".");
 
     /// <summary>The options of a command that issues a members file.</summary>
-    private sealed class NextFile
+    private sealed class MembersFileOptions
     {
         private readonly Option<string> _office = OfficeFolder();
 
@@ -242,7 +242,7 @@ internal static class OfficeCommands
         private readonly Option<int>[] _lifetimes;
 
         /// <param name="otherDays">The command's own options that mean the same as <c>--days</c>.</param>
-        public NextFile(Command command, params Option<int>[] otherDays)
+        public MembersFileOptions(Command command, params Option<int>[] otherDays)
         {
             command.Add(_office);
             command.Add(_output);
@@ -255,8 +255,8 @@ internal static class OfficeCommands
         public string Write(ParseResult parsed, FederationOffice authority)
         {
             var path = parsed.GetValue(_output)!;
-            var given = _lifetimes.Where(option => parsed.GetResult(option) is { Implicit: false });
-            authority.Issue(path, given.DefaultIfEmpty(_days).Min(option => parsed.GetValue(option)));
+            var explicitOptions = _lifetimes.Where(option => parsed.GetResult(option) is { Implicit: false });
+            authority.Issue(path, explicitOptions.DefaultIfEmpty(_days).Min(option => parsed.GetValue(option)));
             return path;
         }
     }

@@ -31,7 +31,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private delegate Task<object> Answer(
+    private delegate Task<object> RequestHandler(
         NotebookRequest request, ParseResult parsed, CancellationToken cancellationToken);
 
     private ProgressLog Progress => terminal.ToProgress() with { IsBrief = true };
@@ -172,9 +172,9 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private CommandWithExample CreateMock()
     {
         var command = Begin("mock", "Makes up a data frame that follows a dictionary.");
-        var size = new MockOptions(command);
+        var mockOptions = new MockOptions(command);
         return Serve(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.MakeUp(
-            request.ReadDictionary(), parsed.GetValue(size.Patients), size.NameHospitals(parsed))));
+            request.ReadDictionary(), parsed.GetValue(mockOptions.Patients), mockOptions.NameHospitals(parsed))));
     }
 
     private Task<NotebookResult> SimulateAsync(NotebookRequest request, CancellationToken cancellationToken) =>
@@ -193,8 +193,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         {
             console.WriteLine();
             console.WriteLine("The simulation's own test. It has no noise, and hides no small count.");
-            var words = CaseNouns.Choose(DataDescription.None, result.Result.ModelFacts, result.Result.Label);
-            ComparisonText.PrintTable(console, summary, words);
+            var nouns = CaseNouns.Choose(DataDescription.None, result.Result.ModelFacts, result.Result.Label);
+            ComparisonText.PrintTable(console, summary, nouns);
         }
         var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
         return result.ToDocument(string.Join('\n', lines));
@@ -205,14 +205,14 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private CommandWithExample Begin(string name, string description) =>
         new(name, description, $"fedactors notebook {name} request.json --json") { _request };
 
-    private CommandWithExample Serve(CommandWithExample command, Answer answer)
+    private CommandWithExample Serve(CommandWithExample command, RequestHandler handler)
     {
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var file = parsed.GetValue(_request);
             await using var json = file is null ? OpenInput() : File.OpenRead(file);
             var request = await NotebookRequest.ReadAsync(json, cancellationToken);
-            terminal.Answer(isJson: true, await answer(request, parsed, cancellationToken), text: "");
+            terminal.Answer(isJson: true, await handler(request, parsed, cancellationToken), text: "");
         });
         return command;
     }

@@ -40,42 +40,46 @@ internal static class OperatorCommands
     /// <summary>Runs a command and prints each of its answers as a line or a JSON document.</summary>
     /// <returns>The exit code. It is not 0 if a watched job has failed, so that a script can stop.</returns>
     public static async Task<int> RunAsync(
-        OperatorRequest request, HubEndpoint node, Terminal terminal, bool isJson, CancellationToken cancellationToken)
+        OperatorRequest request, HubEndpoint hubEndpoint, Terminal terminal, bool isJson,
+        CancellationToken cancellationToken)
     {
         var command = OperatorPalette.Find(request);
         var format = command.IsStream ? ResultJson.Compact : ResultJson.Indented;
-        var exit = ExitCode.Done;
-        string? mark = null;
+        var exitCode = ExitCode.Done;
+        string? lastNotice = null;
         try
         {
-            await foreach (var reply in OperatorClient.RunAsync(request, node, cancellationToken))
+            await foreach (var reply in OperatorClient.RunAsync(request, hubEndpoint, cancellationToken))
             {
-                if (reply.Mark != mark)
-                    terminal.Mark(mark = reply.Mark);
+                if (reply.Mark != lastNotice)
+                {
+                    lastNotice = reply.Mark;
+                    terminal.Mark(lastNotice);
+                }
                 var line = isJson ? JsonSerializer.Serialize(reply.Document.ToJson(), format) : reply.Text;
                 terminal.OutputText.WriteLine(line);
                 if (command.IsStream && reply.Document is JobStatus { HasFailed: true, Fault: { } fault })
-                    exit = fault.ToFault().ExitCode;
+                    exitCode = fault.ToFault().ExitCode;
             }
         }
         catch (OperationCanceledException) when (command.IsStream)
         {
             terminal.ProgressText.WriteLine("Stopped watching. The job continues at the hub.");
         }
-        return (int)exit;
+        return (int)exitCode;
     }
 
     /// <summary>The command line of one operator command.</summary>
     public static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
     {
-        var made = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
-        var readers = command.Arguments.ToDictionary(argument => argument, argument => Declare(made, argument));
-        var hub = new HubOptions(made);
+        var cliCommand = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
+        var readers = command.Arguments.ToDictionary(argument => argument, argument => Declare(cliCommand, argument));
+        var hub = new HubOptions(cliCommand);
         var output = Optional<string?>("--out", "DIR",
             "Writes result.json, report.html, the tables, the model and the hospitals' signatures into this folder.");
         if (command is { Group: "job", Name: "export" })
-            made.Add(output);
-        made.SetAction(async (parsed, cancellationToken) =>
+            cliCommand.Add(output);
+        cliCommand.SetAction(async (parsed, cancellationToken) =>
         {
             var request = command.Parse(argument => readers[argument](parsed));
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
@@ -84,7 +88,7 @@ internal static class OperatorCommands
                     endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancellationToken);
             return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
         });
-        return made;
+        return cliCommand;
     }
 
     // Adds an argument to a command. Returns the function that reads its value.
@@ -94,9 +98,9 @@ internal static class OperatorCommands
         if (kind is ArgumentKind.Word or ArgumentKind.Number or ArgumentKind.File)
         {
             var arity = isRequired ? ArgumentArity.ExactlyOne : ArgumentArity.ZeroOrOne;
-            var word = new Argument<string?>(value) { Description = description, Arity = arity };
-            command.Add(word);
-            return parsed => parsed.GetValue(word);
+            var positional = new Argument<string?>(value) { Description = description, Arity = arity };
+            command.Add(positional);
+            return parsed => parsed.GetValue(positional);
         }
         if (kind == ArgumentKind.Switch)
         {
@@ -112,10 +116,10 @@ internal static class OperatorCommands
 
     /// <summary>Does what <c>job export --out</c> does.</summary>
     public static async Task<int> ExportAsync(
-        HubEndpoint node, string job, string folder, Terminal terminal, bool isJson,
+        HubEndpoint hubEndpoint, string job, string folder, Terminal terminal, bool isJson,
         CancellationToken cancellationToken)
     {
-        var result = await ResultExport.ExportAsync(node, job, folder, terminal.ToProgress(), cancellationToken);
+        var result = await ResultExport.ExportAsync(hubEndpoint, job, folder, terminal.ToProgress(), cancellationToken);
         if (!isJson)
         {
             ResultTablePrinter.PrintDropped(terminal.Output, result);

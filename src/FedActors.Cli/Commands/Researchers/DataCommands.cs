@@ -33,7 +33,7 @@ internal static class DataCommands
             Arity = ArgumentArity.ZeroOrMore,
         };
         var query = Query();
-        var write = Optional<string?>("--write", "JOB.conf", "Drafts a job and, beside it, a dictionary.");
+        var draftPath = Optional<string?>("--write", "JOB.conf", "Drafts a job and, beside it, a dictionary.");
         var target = Optional<string?>("--target", "COLUMN",
             "With --write: the outcome. Write COLUMN=VALUE to say which value is the event.");
         var time = Optional<string?>("--time", "COLUMN", "With --write: the time until the event or the last visit.");
@@ -42,11 +42,11 @@ internal static class DataCommands
             "Shows each column of a table: what it holds, missing values, range, and anything suspicious.",
             "fedactors data describe patients.csv --write job.conf --target died")
         {
-            files, query, write, target, time,
+            files, query, draftPath, target, time,
         };
         command.SetAction((parsed, cancellationToken) =>
         {
-            if (parsed.GetValue(write) is null && (parsed.GetValue(target) ?? parsed.GetValue(time)) is not null)
+            if (parsed.GetValue(draftPath) is null && (parsed.GetValue(target) ?? parsed.GetValue(time)) is not null)
                 throw new FaultException(new Fault(InputFaults.Usage,
                     "--target and --time have no effect without --write.", "command line", "Add --write JOB.conf."));
             var profile = new TableProfile(parsed.GetValue(files) ?? [], parsed.GetValue(query), cancellationToken);
@@ -58,7 +58,7 @@ internal static class DataCommands
             // The table helps a person to answer the draft's questions. JSON has one document: the table or a fault.
             if (!parsed.GetValue(json))
                 Print(terminal.Output, table.Rows, profiles);
-            if (parsed.GetValue(write) is { } path)
+            if (parsed.GetValue(draftPath) is { } path)
             {
                 var outcome = TargetDraft.Read(table, parsed.GetValue(target), parsed.GetValue(time));
                 JobDraft.Write(path, profile, outcome, terminal.ToProgress());
@@ -104,38 +104,42 @@ internal static class DataCommands
         command.SetAction((parsed, cancellationToken) =>
         {
             var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
-            var given = parsed.GetValue(data) ?? [];
-            var page = parsed.GetValue(report);
-            if (page is not null && model.Facts.Network?.Mask is not null)
+            var dataPaths = parsed.GetValue(data) ?? [];
+            var reportPath = parsed.GetValue(report);
+            if (reportPath is not null && model.Facts.Network?.Mask is not null)
                 throw new FaultException(new Fault(InputFaults.Usage, "The page cannot show masks.", report.Name,
                     "Leave out the option. --out FILE.csv also writes the masks."));
-            var images = page is null && model.Design.Files.IsEmpty ? [] : Array.FindAll(given, Directory.Exists);
-            var files = Array.FindAll(given, name => !images.Contains(name));
+            var imageFolders = reportPath is null && model.Design.Files.IsEmpty
+                ? []
+                : Array.FindAll(dataPaths, Directory.Exists);
+            var files = Array.FindAll(dataPaths, name => !imageFolders.Contains(name));
             var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
             if (model.Facts.Network is not null)
-                source = source with { Folders = ListFolders(images, files) };
-            var patients = new TablePredictor(model, source, files, readsTarget: page is not null, cancellationToken);
-            if (page is not null)
+                source = source with { Folders = ListFolders(imageFolders, files) };
+            var predictor =
+                new TablePredictor(model, source, files, readsTarget: reportPath is not null, cancellationToken);
+            if (reportPath is not null)
             {
                 var html = ImagePage.Render(
-                    model, patients.Table, patients.Numbers, ListFolders(images, files), cancellationToken);
-                using (var file = OutputFile.Create(page))
+                    model, predictor.Table, predictor.Numbers, ListFolders(imageFolders, files), cancellationToken);
+                using (var file = OutputFile.Create(reportPath))
                     file.Write(html);
-                terminal.ProgressText.WriteLine($"Report: {page}");
+                terminal.ProgressText.WriteLine($"Report: {reportPath}");
             }
-            terminal.Notes(patients.Notes);
+            terminal.Notes(predictor.Notes);
             var path = parsed.GetValue(output);
             if (path is not null)
             {
-                patients.WriteCsv(path);
-                terminal.ProgressText.WriteLine($"{patients.Table.Rows:#,0} rows and their predictions are in {path}.");
+                predictor.WriteCsv(path);
+                terminal.ProgressText.WriteLine(
+                    $"{predictor.Table.Rows:#,0} rows and their predictions are in {path}.");
             }
-            if (patients.Network is { Masks: [_, ..] } network)
+            if (predictor.Network is { Masks: [_, ..] } network)
                 terminal.Notes([$"A prediction is the mask's share of all pixels. {WriteMasks(network, path)}"]);
             if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(Document(model, patients));
+                terminal.OutputText.WriteLine(Document(model, predictor));
             else if (path is null)
-                patients.WriteCsv(terminal.OutputText);
+                predictor.WriteCsv(terminal.OutputText);
             return Task.CompletedTask;
         });
         return command;
@@ -150,24 +154,25 @@ internal static class DataCommands
         return $"The probabilities of all pixels are in {path}.";
     }
 
-    private static string Document(TrainedModel model, TablePredictor patients)
+    private static string Document(TrainedModel model, TablePredictor predictor)
     {
         var classes = model.Facts.Outcome == OutcomeKind.Class ? model.Facts.Classes.ToArray() : null;
         return JsonSerializer.Serialize(new
         {
-            Predictions = patients.ListAnswers(),
+            Predictions = predictor.ListAnswers(),
             Classes = classes,
-            Probabilities = classes is null ? null : patients.Numbers.Chunk(classes.Length),
+            Probabilities = classes is null ? null : predictor.Numbers.Chunk(classes.Length),
             Horizon = model.Baseline?.Times.Max(),
-            Times = model.Baseline is null ? null : patients.Risks,
+            Times = model.Baseline is null ? null : predictor.Risks,
         }, ResultJson.Indented);
     }
 
-    // Images lie in a folder of their own, in that of their table, or in the current one.
-    private static ImmutableArray<string> ListFolders(string[] images, string[] files)
+    // Images are searched in the given folders, then beside the table files, then in the current folder.
+    private static ImmutableArray<string> ListFolders(string[] imageFolders, string[] files)
     {
-        var ofTables = files.Select(file => Path.GetDirectoryName(Path.GetFullPath(file))!);
-        return [.. images.Select(Path.GetFullPath), .. ofTables.Append(Environment.CurrentDirectory).Distinct()];
+        var tableFolders = files.Select(file => Path.GetDirectoryName(Path.GetFullPath(file))!);
+        return [.. imageFolders.Select(Path.GetFullPath),
+            .. tableFolders.Append(Environment.CurrentDirectory).Distinct()];
     }
 
     public static Argument<string> Result() => new("RESULT")

@@ -23,26 +23,26 @@ internal static class PrivacyPlanCommand
     public static Command Create(Terminal terminal, Option<bool> json)
     {
         var job = new Argument<string>("JOB.conf") { Description = "The job's HOCON file." };
-        var question = new JobFileOptions();
+        var jobOptions = new JobFileOptions();
         var command = new CommandWithExample(
             "plan",
             "Shows a job's privacy guarantee and its cost: whether the patients suffice, the noise, and the effect "
                 + "of dropouts.",
             "fedactors privacy plan samples/breast-tumour/job.conf --set job.privacy.epsilon=1")
-        { job, question.Data, question.Set };
+        { job, jobOptions.Data, jobOptions.Set };
         command.SetAction((parsed, cancellationToken) =>
         {
             var file = parsed.GetValue(job)!;
-            var sized = question.Read(parsed, file, cancellationToken);
-            var plan = sized.Run;
-            var size = sized.Size;
+            var sizedJob = jobOptions.Read(parsed, file, cancellationToken);
+            var plan = sizedJob.Run;
+            var size = sizedJob.Size;
             if (plan.Job.Privacy.Mode == PrivacyMode.Off)
                 throw new FaultException(new Fault(InputFaults.MissingKey,
                     "The job has no privacy guarantee to plan, because its privacy mode is off.",
                     $"{file}: job.privacy.mode",
                     "Set a mode and an epsilon, for example --set job.privacy.mode=patient-distributed --set "
                         + "job.privacy.epsilon=2."));
-            var forecast = PrivacyForecast.Of(plan, size) with { Need = sized.Need };
+            var forecast = PrivacyForecast.Of(plan, size) with { Need = sizedJob.Need };
             terminal.Answer(parsed.GetValue(json), Document(plan, size, forecast),
                 () => Print(terminal.OutputText, plan, size, forecast));
             return Task.FromResult((int)ExitCode.Done);
@@ -91,43 +91,38 @@ internal static class PrivacyPlanCommand
 
     private static void Print(TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast)
     {
-        string Text(double value) => NumberText.Of(value, 4);
-        void Line(string name, string value) => output.WriteLine($"{name,-22}{value}");
+        string Format(double value) => NumberText.Of(value, 4);
+        void PrintLine(string name, string value) => output.WriteLine($"{name,-22}{value}");
 
         var openEnd = TrainableModel.Find(plan.Model)?.Schedule.OpenEnd;
-        Line("job",
+        PrintLine("job",
             $"{plan.Job.Name}, {openEnd ?? Plural(CountRounds(plan), "round")} and "
                 + $"{plan.Outline.SpareReleases} spare, "
                 + $"{Plural(FindNoise(plan).SumsPerRound, "noisy sum")} each");
-        if (plan.Limits.MaxRounds - CountRounds(plan) is > 0 and var others)
-            Line("other sums", $"at most {others}, within the same epsilon");
-        Line("mode", EnumNames.Of(plan.Job.Privacy.Mode));
-        Line("protects", $"{Unit}, added or removed");
+        if (plan.Limits.MaxRounds - CountRounds(plan) is > 0 and var otherSums)
+            PrintLine("other sums", $"at most {otherSums}, within the same epsilon");
+        PrintLine("mode", EnumNames.Of(plan.Job.Privacy.Mode));
+        PrintLine("protects", $"{Unit}, added or removed");
         var atLeast = openEnd is null ? "" : "at least ";
-        Line("noise",
-            $"{atLeast}{Text(forecast.NoiseMultiplier)} times the clip of "
-                + $"{Text(FindNoise(plan).Privacy.Clip)}, "
-                + $"at a sampling rate of {Text(FindNoise(plan).Privacy.SamplingRate)}");
-        Line("epsilon",
+        PrintLine("noise",
+            $"{atLeast}{Format(forecast.NoiseMultiplier)} times the clip of "
+                + $"{Format(FindNoise(plan).Privacy.Clip)}, "
+                + $"at a sampling rate of {Format(FindNoise(plan).Privacy.SamplingRate)}");
+        PrintLine("epsilon",
             $"{ResultText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
                 + "charged to each hospital");
         foreach (var (rounds, epsilon) in forecast.Course)
-            Line($"  after {Plural(rounds, "round")}", ResultText.Bound(epsilon));
-        if (size is { } known && forecast.SignalToNoise is { } ratio)
+            PrintLine($"  after {Plural(rounds, "round")}", ResultText.Bound(epsilon));
+        if (size is { } knownSize && forecast.SignalToNoise is { } ratio)
         {
-            Line("signal to noise",
-                $"at best {Text(ratio)}, in one step over {Plural(known.Hospitals, "hospital")}, "
-                    + $"{Plural(known.Patients, "patient")}, {Plural(known.Parameters, "parameter")}");
+            PrintLine("signal to noise",
+                $"at best {Format(ratio)}, in one step over {Plural(knownSize.Hospitals, "hospital")}, "
+                    + $"{Plural(knownSize.Patients, "patient")}, {Plural(knownSize.Parameters, "parameter")}");
             foreach (var dropout in forecast.Dropouts)
-                Line($"  {Text(100 * dropout.Share)} % drop out", dropout.SignalToNoise is { } left
-                    ? $"at best {Text(left)} with {Plural(dropout.Hospitals, "hospital")}; epsilon does not change"
-                    : $"no sum: {dropout.Hospitals} hospitals are too few, but the attempt is charged"
-                        + (dropout.MoreNoise is { } more
-                            ? $"; allowing so few needs {Text(more)} times the noise"
-                            : ""));
+                PrintLine($"  {Format(100 * dropout.Share)} % drop out", DescribeDropout(dropout));
         }
         else if (forecast.Need is null)
-            Line("signal to noise", "unknown, because the job's data are not there");
+            PrintLine("signal to noise", "unknown, because the job's data are not there");
         output.WriteLine();
         if (forecast.Verdict is { } verdict)
             output.WriteLine(verdict);
@@ -137,5 +132,16 @@ internal static class PrivacyPlanCommand
         output.WriteLine(
             "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "
                 + "the timing of messages, and people inside a hospital.");
+
+        string DescribeDropout(DropoutForecast dropout)
+        {
+            if (dropout.SignalToNoise is { } remaining)
+                return $"at best {Format(remaining)} with {Plural(dropout.Hospitals, "hospital")}; "
+                    + "epsilon does not change";
+            var text = $"no sum: {dropout.Hospitals} hospitals are too few, but the attempt is charged";
+            return dropout.MoreNoise is { } factor
+                ? $"{text}; allowing so few needs {Format(factor)} times the noise"
+                : text;
+        }
     }
 }

@@ -88,7 +88,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         return command;
     }
 
-    /// <summary>Waits for work that the hub continues after Ctrl+C, and says so then.</summary>
+    /// <summary>Awaits work that runs at the hub. After Ctrl+C, tells the user that the work continues there.</summary>
     /// <param name="name">The job, or the study with its planned jobs.</param>
     public static async Task<T> WaitAsync<T>(string name, Task<T> work)
     {
@@ -104,11 +104,13 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         }
     }
 
-    /// <summary>A command with the words of the hub's palette.</summary>
+    /// <summary>Creates a command whose name, description and example come from <see
+    /// cref="OperatorPalette"/>.</summary>
     public static CommandWithExample Begin<TRequest>(params Symbol[] symbols)
     {
-        var known = OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest));
-        var command = new CommandWithExample(known.Name, known.Description, $"fedactors {known.Example}");
+        var definition = OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest));
+        var command =
+            new CommandWithExample(definition.Name, definition.Description, $"fedactors {definition.Example}");
         foreach (var argument in symbols.OfType<Argument>())
             command.Add(argument);
         foreach (var option in symbols.OfType<Option>())

@@ -32,7 +32,7 @@ internal static class SimulateCommand
         var rounds = Optional<long?>("--rounds", "N", "Number of training rounds.");
         var set = SetKey();
         var fresh = Switch("--fresh", "Start over: replace an earlier run, and start new privacy ledgers.");
-        var only = Switch("--no-comparison",
+        var noComparison = Switch("--no-comparison",
             "Train only the federated model, and no models of single hospitals or of pooled data.");
         var folds = Optional<int?>("--folds", "K",
             "Cross-validation: divides the patients of each hospital into K parts. Each part tests once.");
@@ -40,7 +40,7 @@ internal static class SimulateCommand
             "Repeats the job with N seeds. Each seed also draws other test patients.");
         var sweep = Optional<string[]>("--sweep", "path=a,b,c",
             "Runs the job once for each value of a key, and prints one table. The option may be repeated.");
-        var unseen = Switch(UnseenHospitals.Option,
+        var leaveOneOut = Switch(UnseenHospitals.Option,
             "Also trains without each hospital in turn, and tests that model on all patients of that hospital.");
         var command = new CommandWithExample(
             "simulate",
@@ -48,7 +48,7 @@ internal static class SimulateCommand
                 + "hospital alone and a model of all data pooled.",
             "fedactors simulate samples/breast-tumour/job.conf --rounds 20 --set job.training.learning-rate=0.3")
         {
-            job, study, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep, unseen,
+            job, study, data, output, seed, rounds, set, fresh, noComparison, folds, repeat, sweep, leaveOneOut,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -59,9 +59,9 @@ internal static class SimulateCommand
                 Overrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds)),
                 parsed.GetValue(fresh))
             {
-                Compares = !parsed.GetValue(only),
-                LeavesHospitalsOut = parsed.GetValue(unseen),
-                Study = parsed.GetValue(study) is { } vocabulary ? StudyFile.ReadWithoutJobs(vocabulary) : null,
+                Compares = !parsed.GetValue(noComparison),
+                LeavesHospitalsOut = parsed.GetValue(leaveOneOut),
+                Study = parsed.GetValue(study) is { } studyFile ? StudyFile.ReadWithoutJobs(studyFile) : null,
             };
             var isJson = parsed.GetValue(json);
             var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
@@ -69,7 +69,7 @@ internal static class SimulateCommand
             {
                 if (!runs.IsSingleRun || options.Study is not null || options.LeavesHospitalsOut)
                     throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
-                        "command line", $"Leave out --folds, --repeat, --sweep, --study and {unseen.Name}."));
+                        "command line", $"Leave out --folds, --repeat, --sweep, --study and {leaveOneOut.Name}."));
                 var outcomes = await StudySimulation.RunAsync(options, RunAsync, terminal.ToProgress());
                 return StudyCommands.Report(outcomes, terminal, isJson);
             }
@@ -83,8 +83,8 @@ internal static class SimulateCommand
             Show(await RunAsync(options.OpenFile(), options), terminal, isJson);
             return (int)ExitCode.Done;
 
-            Task<RunOutcome> RunAsync(JobFile read, SimulationOptions run) =>
-                RoundProgress.WatchAsync(terminal, observer => simulate(read, run, observer, cancellationToken));
+            Task<RunOutcome> RunAsync(JobFile jobFile, SimulationOptions run) =>
+                RoundProgress.WatchAsync(terminal, observer => simulate(jobFile, run, observer, cancellationToken));
         });
         return command;
     }
@@ -97,9 +97,9 @@ internal static class SimulateCommand
         var overrides = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
         foreach (var text in set)
         {
-            var equals = text.IndexOf('=', StringComparison.Ordinal);
-            if (equals > 0)
-                overrides.Add(new(text[..equals].Trim(), text[(equals + 1)..].Trim()));
+            var separatorIndex = text.IndexOf('=', StringComparison.Ordinal);
+            if (separatorIndex > 0)
+                overrides.Add(new(text[..separatorIndex].Trim(), text[(separatorIndex + 1)..].Trim()));
             else
                 faults.Add(new Fault(InputFaults.Usage, $"'--set {text}' is not path=value.",
                     "command line", "Write, for example, --set job.training.l2=0.5."));

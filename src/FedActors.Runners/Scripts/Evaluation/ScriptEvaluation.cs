@@ -16,10 +16,11 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Runners.Scripts.Evaluation;
 
-/// <summary>Checks a script's test of a model against the job and the held-out rows.</summary>
+/// <summary>Reads the evaluation that a script reports, and validates it against the job and the held-out
+/// rows.</summary>
 internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
 {
-    // A script may compute in 16 bits.
+    // A script may compute in half precision.
     private const double SumSlack = 0.02;
 
     // A script may read the target in binary32.
@@ -40,10 +41,11 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
     {
         var pairs = ReadTensors(predictions, 2L * _rows * _outputs, "predictions and outcomes");
         var sent = ReadTensors(metrics, 4L * Metric.MaxDeclared * (_rows + 1), "values of metrics");
-        var all = ReadPairs(pairs);
-        var lost = FindLostPatients(all);
-        var values = job.Metrics.Select(one => ListValues(one, sent.GetValueOrDefault(one.Name), lost)).ToList();
-        return Remove(lost, all) with
+        var allPredictions = ReadPairs(pairs);
+        var excludedPatients = FindLostPatients(allPredictions);
+        var values = job.Metrics.Select(one => ListValues(one, sent.GetValueOrDefault(one.Name), excludedPatients))
+            .ToList();
+        return Remove(excludedPatients, allPredictions) with
         {
             Own = [.. job.Metrics.Zip(values, Add)],
             OwnValues = [.. values],
@@ -51,30 +53,32 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         };
     }
 
-    private HashSet<int> FindLostPatients(Predictions all)
+    private HashSet<int> FindLostPatients(Predictions allPredictions)
     {
-        var failed = all.Answers.ToArray().Index().Where(answer => !double.IsFinite(answer.Item));
-        var lost = failed.Select(answer => heldOut.Patients[answer.Index / all.Outputs]).ToHashSet();
-        if (lost.Count > 1 && 2 * lost.Count > heldOut.Count)
+        var nonFinite = allPredictions.Answers.ToArray().Index().Where(prediction => !double.IsFinite(prediction.Item));
+        var excludedPatients =
+            nonFinite.Select(prediction => heldOut.Patients[prediction.Index / allPredictions.Outputs]).ToHashSet();
+        if (excludedPatients.Count > 1 && 2 * excludedPatients.Count > heldOut.Count)
             throw new FormatException("Most patients have a prediction that is not finite.");
-        return lost;
+        return excludedPatients;
     }
 
-    private Predictions Remove(HashSet<int> lost, Predictions all)
+    private Predictions Remove(HashSet<int> excludedPatients, Predictions allPredictions)
     {
-        if (lost.Count == 0)
-            return all;
-        int[] cases = [.. Enumerable.Range(0, _rows).Where(row => !lost.Contains(heldOut.Patients[row]))];
-        var rows = Array.ConvertAll(cases, row => heldOut.Rows[row]);
-        return all.Select(cases) with { TableRows = rows, Match = all.Match };
+        if (excludedPatients.Count == 0)
+            return allPredictions;
+        int[] keptRows =
+            [.. Enumerable.Range(0, _rows).Where(row => !excludedPatients.Contains(heldOut.Patients[row]))];
+        var rows = Array.ConvertAll(keptRows, row => heldOut.Rows[row]);
+        return allPredictions.Select(keptRows) with { TableRows = rows, Match = allPredictions.Match };
     }
 
-    private double[] ListValues(Metric metric, double[]? sent, HashSet<int> lost)
+    private double[] ListValues(Metric metric, double[]? sent, HashSet<int> excludedPatients)
     {
         if (sent is not null && sent.Length != heldOut.Count)
             throw new FormatException($"The metric '{metric.Name}' has {sent.Length:#,0} values, but there are "
                 + $"{heldOut.Count:#,0} held-out patients, in {_rows:#,0} rows. Send one value for each patient.");
-        return [.. (sent ?? []).Where((_, patient) => !lost.Contains(patient))];
+        return [.. (sent ?? []).Where((_, patient) => !excludedPatients.Contains(patient))];
     }
 
     private Dictionary<string, double[]> ReadTensors(Stream? file, long maxNumbers, string content)
@@ -97,9 +101,9 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
 
     private Predictions ReadPairs(Dictionary<string, double[]> pairs)
     {
-        var answers = pairs.GetValueOrDefault("predictions") ?? [];
+        var predicted = pairs.GetValueOrDefault("predictions") ?? [];
         var outcomes = pairs.GetValueOrDefault("outcomes") ?? [];
-        if (Outcome == OutcomeKind.Nothing && answers.Length > 0)
+        if (Outcome == OutcomeKind.Nothing && predicted.Length > 0)
             throw new FormatException("There are predictions, but the job has no target. Name one, or send metrics.");
         try
         {
@@ -107,7 +111,7 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
             if (truth.Rows != _rows && pairs.Count > 0)
                 throw new FormatException(
                     $"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1.");
-            return new Predictions(CheckAnswers(answers, truth.Rows), truth)
+            return new Predictions(CheckAnswers(predicted, truth.Rows), truth)
             {
                 Patients = heldOut.Patients,
                 TableRows = heldOut.Rows,
@@ -129,29 +133,30 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         _ => Outcomes.None(0),
     };
 
-    private double[] CheckAnswers(double[] answers, int rows)
+    private double[] CheckAnswers(double[] predicted, int rows)
     {
-        answers = Array.ConvertAll(answers, answer => double.IsFinite(answer) ? answer : double.NaN);
+        predicted = Array.ConvertAll(predicted, prediction => double.IsFinite(prediction) ? prediction : double.NaN);
         if (Outcome == OutcomeKind.Real)
-            return Scale(answers);
-        if (Outcome == OutcomeKind.Class && answers.Length == rows)
-            answers = [.. answers.SelectMany(SpreadOverClasses)];
-        if (answers.Any(answer => answer is < 0 or > 1))
+            return Scale(predicted);
+        if (Outcome == OutcomeKind.Class && predicted.Length == rows)
+            predicted = [.. predicted.SelectMany(SpreadOverClasses)];
+        if (predicted.Any(prediction => prediction is < 0 or > 1))
             throw new FormatException(
                 "A prediction is not a probability between 0 and 1. Does the script need a sigmoid or a softmax?");
-        if (Outcome == OutcomeKind.Class && answers.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > SumSlack))
+        if (Outcome == OutcomeKind.Class && predicted.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > SumSlack))
             throw new FormatException("The probabilities of a row's classes do not add up to 1.");
-        return answers;
+        return predicted;
     }
 
-    // One number for a row names its class. Of two classes, it is the probability of the second.
-    private IEnumerable<double> SpreadOverClasses(double answer)
+    // Expands a single number to class probabilities. With two classes, the number is the probability of the second.
+    // With more, it is the index of the predicted class.
+    private IEnumerable<double> SpreadOverClasses(double prediction)
     {
         if (_outputs == 2)
-            return [1 - answer, answer];
-        return double.IsNaN(answer)
-            ? Enumerable.Repeat(answer, _outputs)
-            : Enumerable.Range(0, _outputs).Select(k => k == answer ? 1.0 : 0);
+            return [1 - prediction, prediction];
+        return double.IsNaN(prediction)
+            ? Enumerable.Repeat(prediction, _outputs)
+            : Enumerable.Range(0, _outputs).Select(k => k == prediction ? 1.0 : 0);
     }
 
     private double[] Scale(double[] numbers) =>
@@ -162,15 +167,15 @@ internal sealed class ScriptEvaluation(ScriptJob job, PatientRecords heldOut)
         if (sent.Rows == 0)
             return OutcomeMatch.SameRows;
         var expected = _target.ReadOutcomes(heldOut, "job.target").Labels.ToArray();
-        var found = sent.Labels.ToArray();
-        if (AreEqual(expected, found))
+        var reported = sent.Labels.ToArray();
+        if (AreEqual(expected, reported))
             return OutcomeMatch.SameRows;
         if (heldOut.HasSeveralRows)
             throw new FormatException("The outcomes are not those of the held-out rows, in the order of patients.csv. "
                 + "Patients with several rows need this order. Do not shuffle the held-out rows.");
-        return AreEqual(expected.Order(), found.Order()) ? OutcomeMatch.OtherOrder : OutcomeMatch.OtherValues;
+        return AreEqual(expected.Order(), reported.Order()) ? OutcomeMatch.OtherOrder : OutcomeMatch.OtherValues;
     }
 
-    private static bool AreEqual(IEnumerable<double> expected, IEnumerable<double> found) =>
-        expected.Zip(found, (one, other) => Math.Abs(one - other) <= OutcomeSlack).All(isEqual => isEqual);
+    private static bool AreEqual(IEnumerable<double> expected, IEnumerable<double> reported) =>
+        expected.Zip(reported, (one, other) => Math.Abs(one - other) <= OutcomeSlack).All(isEqual => isEqual);
 }

@@ -17,20 +17,20 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
     /// left out, as an unreadable one is: it must not stop the training on all other files.</summary>
     /// <param name="names">Relative names that do not leave the folder.</param>
     /// <exception cref="IOException">The archive cannot be opened any more, or the disk is full.</exception>
-    public static void Unpack(string archive, IEnumerable<string> names, string folder, OpenArchives open)
+    public static void Unpack(string archive, IEnumerable<string> names, string folder, OpenArchives openArchives)
     {
-        var changed = File.GetLastWriteTimeUtc(archive);
-        var zip = open.Open(archive);
+        var archiveTime = File.GetLastWriteTimeUtc(archive);
+        var zip = openArchives.Open(archive);
         foreach (var entry in names.Select(zip.GetEntry).OfType<ZipArchiveEntry>())
         {
             var copy = new FileInfo(Path.Combine(folder, entry.FullName));
-            if (copy.Exists && copy.Length == entry.Length && copy.LastWriteTimeUtc == changed)
+            if (copy.Exists && copy.Length == entry.Length && copy.LastWriteTimeUtc == archiveTime)
                 continue;
             copy.Directory!.Create();
             // The old file may be a hard link to a patient's original.
             copy.Delete();
             if (TryExtract(entry, copy.FullName))
-                copy.LastWriteTimeUtc = changed;
+                copy.LastWriteTimeUtc = archiveTime;
             else
                 copy.Delete();
         }
@@ -73,20 +73,26 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         return ~crc;
     }
 
-    private static uint Divide(int value) =>
-        Enumerable.Range(0, 8).Aggregate((uint)value, (rest, _) => rest % 2 == 1 ? 0xEDB88320 ^ rest >> 1 : rest >> 1);
+    private static uint Divide(int value)
+    {
+        const uint ReversedPolynomial = 0xEDB88320;
+        var remainder = (uint)value;
+        for (var bit = 0; bit < 8; bit++)
+            remainder = remainder % 2 == 1 ? ReversedPolynomial ^ (remainder >> 1) : remainder >> 1;
+        return remainder;
+    }
 
     private Dictionary<string, string?> Index()
     {
-        var all = new Dictionary<string, string?>();
+        var archiveByName = new Dictionary<string, string?>();
         foreach (var folder in folders.Where(Directory.Exists))
         {
             var entries = Directory.EnumerateFiles(folder, "*.zip")
                 .SelectMany(archive => ListNames(archive).Select(name => KeyValuePair.Create(name, archive)));
-            foreach (var same in entries.GroupBy(entry => entry.Key, entry => entry.Value))
-                all.TryAdd(same.Key, same.Count() == 1 ? same.First() : null);
+            foreach (var archives in entries.GroupBy(entry => entry.Key, entry => entry.Value))
+                archiveByName.TryAdd(archives.Key, archives.Count() == 1 ? archives.First() : null);
         }
-        return all;
+        return archiveByName;
     }
 
     // The files of an unreadable archive count as missing.

@@ -33,7 +33,7 @@ internal sealed class ScriptChannel : IDisposable
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(250);
 
-    // A script needs one. It may connect again before the node has noticed the end of the last one.
+    // A script needs only one connection, but may reconnect before the node has noticed that the previous one closed.
     private const int MaxConnections = 4;
 
     private readonly Lock _gate = new();
@@ -42,8 +42,8 @@ internal sealed class ScriptChannel : IDisposable
     private readonly string _files;
     private readonly Socket? _socket;
     private int _connections;
-    private Action<byte[]>? _answer;                                            // to the program that said hello last
-    private string? _has;                                                       // the task of this program
+    private Action<byte[]>? _answer; // Sends to the script that said hello last.
+    private string? _has; // The task that this script already has.
     private (string Id, byte[] Message)? _task;
     private ScriptMessage? _progress;
 
@@ -123,12 +123,12 @@ internal sealed class ScriptChannel : IDisposable
         {
             while (true)
             {
-                var program = await socket.AcceptAsync(_closed.Token);
+                var connection = await socket.AcceptAsync(_closed.Token);
                 if (Interlocked.Increment(ref _connections) <= MaxConnections)
-                    _ = ReadAsync(program);
+                    _ = ReadAsync(connection);
                 else
                 {
-                    program.Dispose();
+                    connection.Dispose();
                     Interlocked.Decrement(ref _connections);
                     await Task.Delay(MaxPause, _closed.Token);
                 }
@@ -140,21 +140,21 @@ internal sealed class ScriptChannel : IDisposable
         }
     }
 
-    private async Task ReadAsync(Socket program)
+    private async Task ReadAsync(Socket connection)
     {
         var buffer = new byte[ScriptMessage.Longest];
         var filled = 0;
         try
         {
-            program.Blocking = false;
+            connection.Blocking = false;
             // A message that is too long fills the buffer. Then nothing more can be read.
-            for (int read; (read = await program.ReceiveAsync(buffer.AsMemory(filled), _closed.Token)) > 0;)
+            for (int read; (read = await connection.ReceiveAsync(buffer.AsMemory(filled), _closed.Token)) > 0;)
             {
                 filled += read;
                 var start = 0;
                 for (int length; (length = buffer.AsSpan(start, filled - start).IndexOf((byte)'\n')) >= 0;
                     start += length + 1)
-                    Receive(buffer.AsSpan(start, length), message => Send(program, message));
+                    Receive(buffer.AsSpan(start, length), message => Send(connection, message));
                 buffer.AsSpan(start, filled - start).CopyTo(buffer);
                 filled -= start;
                 await Task.Delay(1, _closed.Token);                            // for a program that never stops talking
@@ -164,36 +164,36 @@ internal sealed class ScriptChannel : IDisposable
         {
             // The script ended, or the connection is closed.
         }
-        program.Dispose();
+        connection.Dispose();
         Interlocked.Decrement(ref _connections);
     }
 
     // A script that does not read loses its connection. It can say hello again.
-    private static void Send(Socket program, byte[] message)
+    private static void Send(Socket connection, byte[] message)
     {
         try
         {
             byte[] line = [.. message, (byte)'\n'];
-            if (program.Send(line) < line.Length)
-                program.Dispose();
+            if (connection.Send(line) < line.Length)
+                connection.Dispose();
         }
         catch (SocketException)
         {
-            program.Dispose();
+            connection.Dispose();
         }
     }
 
     private async Task ReadFilesAsync()
     {
-        var pause = MinPause;
+        var pollInterval = MinPause;
         while (!_closed.IsCancellationRequested)
         {
-            var hasNews = false;
+            var hasMessages = false;
             try
             {
                 foreach (var file in Numbered("*.to-node.*.json"))
                 {
-                    hasNews = true;
+                    hasMessages = true;
                     var session = file.Name.Split('.')[0];
                     Receive(ReadMessage(file.FullName), message => Write(session, message));
                     file.Delete();
@@ -201,12 +201,12 @@ internal sealed class ScriptChannel : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // The script took a file back. Look again later.
+                // The script removed a file. Poll again later.
             }
-            pause = hasNews ? MinPause : 1.2 * pause;
-            if (pause > MaxPause)
-                pause = MaxPause;
-            await Task.Delay(pause, _closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            pollInterval = hasMessages ? MinPause : 1.2 * pollInterval;
+            if (pollInterval > MaxPause)
+                pollInterval = MaxPause;
+            await Task.Delay(pollInterval, _closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -224,10 +224,10 @@ internal sealed class ScriptChannel : IDisposable
     private void Write(string session, byte[] message)
     {
         var number = Numbered($"{session}.to-program.*.json").Select(NumberOf).LastOrDefault() + 1;
-        var part = Path.Combine(_files, Path.GetRandomFileName());
-        using (var file = new FileStream(part, FileMode.CreateNew))             // never through a link
+        var temporaryPath = Path.Combine(_files, Path.GetRandomFileName());
+        using (var file = new FileStream(temporaryPath, FileMode.CreateNew))             // never through a link
             file.Write(message);
-        File.Move(part, Path.Combine(_files, $"{session}.to-program.{number}.json"));
+        File.Move(temporaryPath, Path.Combine(_files, $"{session}.to-program.{number}.json"));
     }
 
     private IEnumerable<FileInfo> Numbered(string pattern) =>
@@ -236,7 +236,7 @@ internal sealed class ScriptChannel : IDisposable
     private static int NumberOf(FileInfo file) =>
         file.Name.Split('.') is [_, _, var text, _] && int.TryParse(text, out var number) ? number : 0;
 
-    private void Receive(ReadOnlySpan<byte> json, Action<byte[]> answer)
+    private void Receive(ReadOnlySpan<byte> json, Action<byte[]> reply)
     {
         ScriptMessage message;
         try
@@ -251,7 +251,7 @@ internal sealed class ScriptChannel : IDisposable
         {
             if (message.Type == "hello")
             {
-                _answer = answer;
+                _answer = reply;
                 _has = message.Task;
                 Give();
             }

@@ -65,9 +65,9 @@ internal sealed record TaskFiles(string Root, string Id)
             : Subtract(MemoryMarshal.Cast<byte, float>(model), MemoryMarshal.Cast<byte, float>(update));
         if (!isFinite)
             throw new FormatException("The weights are not finite.");
-        var said = ReadMessage();
-        return said is { Patients: >= 0 and var trained }
-            ? new TrainingResult(Math.Min(trained, patients.TrainedRows), said.Loss ?? double.PositiveInfinity)
+        var message = ReadMessage();
+        return message is { Patients: >= 0 and var trained }
+            ? new TrainingResult(Math.Min(trained, patients.TrainedRows), message.Loss ?? double.PositiveInfinity)
             : throw new FormatException("The number of patients is missing.");
     }
 
@@ -96,7 +96,7 @@ internal sealed record TaskFiles(string Root, string Id)
         return images!;
     }
 
-    /// <summary>What the script found for the task's model on held-out patients. It may have sent nothing.</summary>
+    /// <summary>Reads the script's predictions and metrics on the held-out patients. Both may be absent.</summary>
     /// <exception cref="FormatException">The predictions or metrics do not fit the job.</exception>
     public Predictions ReadPredictions(ScriptJob job, PatientFolder patients)
     {
@@ -108,20 +108,21 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <summary>Deletes the task and its result.</summary>
     public async Task DeleteAsync()
     {
-        foreach (var ending in (string[])[Done, Result, Tested, Measured, Images])
+        foreach (var suffix in (string[])[Done, Result, Tested, Measured, Images])
         {
             // A script can put a folder there. The folder is deleted before the next script starts.
-            if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)
-                File.Delete(ResultOf(ending));
+            if (!Directory.Exists(ResultOf(suffix)) || new FileInfo(ResultOf(suffix)).LinkTarget is not null)
+                File.Delete(ResultOf(suffix));
         }
         await FileCleanup.DeleteAsync(Folder);
     }
 
-    /// <summary>Deletes older tasks. A test keeps the round's training, because the hub may repeat the round.</summary>
+    /// <summary>Deletes older tasks. An evaluation task keeps the round's training task, because the hub may repeat the
+    /// round.</summary>
     public async Task DeleteOthersAsync()
     {
-        var isTest = Id.StartsWith(ScriptTask.TestPrefix, StringComparison.Ordinal);
-        var pattern = isTest ? $"{ScriptTask.TestPrefix}*" : "*";
+        var isEvaluation = Id.StartsWith(ScriptTask.TestPrefix, StringComparison.Ordinal);
+        var pattern = isEvaluation ? $"{ScriptTask.TestPrefix}*" : "*";
         var tasks = Directory.CreateDirectory(Path.Combine(Root, ScriptProcess.Tasks));
         foreach (var old in tasks.EnumerateDirectories(pattern).Where(old => old.Name != Id))
             await new TaskFiles(Root, old.Name).DeleteAsync();
@@ -137,21 +138,21 @@ internal sealed record TaskFiles(string Root, string Id)
 
     private string PathOf(string name) => Path.Combine(Folder, name);
 
-    private string ResultOf(string ending) => Path.Combine(Root, ScriptProcess.Results, Id + ending);
+    private string ResultOf(string suffix) => Path.Combine(Root, ScriptProcess.Results, Id + suffix);
 
-    private FileStream Open(string ending) =>
-        UntrustedFiles.Open(ResultOf(ending)) ?? throw new FormatException($"The result has no file ID{ending}.");
+    private FileStream Open(string suffix) =>
+        UntrustedFiles.Open(ResultOf(suffix)) ?? throw new FormatException($"The result has no file ID{suffix}.");
 
-    // Piece by piece, so that each number comes from memory once.
+    // Works in chunks that fit the cache, so that each number is read from memory only once.
     private static bool Subtract<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>
     {
-        const int piece = 1 << 14;
+        const int ChunkLength = 1 << 14;
         var isFinite = true;
-        for (var start = 0; start < update.Length; start += piece)
+        for (var start = 0; start < update.Length; start += ChunkLength)
         {
-            var part = update.Slice(start, Math.Min(piece, update.Length - start));
-            TensorPrimitives.Subtract(part, model.Slice(start, part.Length), part);
-            isFinite &= TensorPrimitives.IsFiniteAll<T>(part);
+            var chunk = update.Slice(start, Math.Min(ChunkLength, update.Length - start));
+            TensorPrimitives.Subtract(chunk, model.Slice(start, chunk.Length), chunk);
+            isFinite &= TensorPrimitives.IsFiniteAll<T>(chunk);
         }
         return isFinite;
     }

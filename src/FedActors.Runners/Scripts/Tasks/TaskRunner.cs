@@ -24,7 +24,7 @@ internal sealed class TaskRunner : IAsyncDisposable
     private readonly PatientTables _tables;
     private readonly ITimer _idle;
     private readonly ITimer _unused;
-    private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
+    private readonly SemaphoreSlim _turn = new(1); // Held during a task, a cleanup or disposal.
     private readonly CancellationTokenSource _closing = new();
 
     public TaskRunner(ScriptWorkspace workspace, ScriptFaults faults)
@@ -47,16 +47,17 @@ internal sealed class TaskRunner : IAsyncDisposable
     public async Task<T> RunAsync<T>(
         ScriptTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
-        using var lease = await SemaphoreLease.TakeAsync(_turn, either.Token);
+        using var linkedCancellation =
+            CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using var lease = await SemaphoreLease.TakeAsync(_turn, linkedCancellation.Token);
         _idle.Change(Never, Never);
         _unused.Change(Never, Never);
         try
         {
             Directory.CreateDirectory(_workspace.Folder);
             if (_workspace.HasDryRun)
-                await DryRun.RunAsync(task.Job, _workspace, _faults, either.Token);
-            return await TryTwiceAsync(task, () => TryAsync(task, patients, read, either.Token));
+                await DryRun.RunAsync(task.Job, _workspace, _faults, linkedCancellation.Token);
+            return await TryTwiceAsync(task, () => TryAsync(task, patients, read, linkedCancellation.Token));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -188,11 +189,12 @@ internal sealed class TaskRunner : IAsyncDisposable
         }
     }
 
-    // The last task may be older than the node. The hub gets an hour to offer its round again.
+    // The last task may predate a restart of the node. Keep the patients for at least an hour, so that the hub can
+    // offer the round again.
     private TimeSpan FindTimeToKeepPatients()
     {
         var lastTask = Directory.GetLastWriteTimeUtc(Path.Combine(_workspace.Folder, ScriptProcess.Tasks));
-        var left = lastTask + WorkFolder.PatientsKeptFor - DateTime.UtcNow;
-        return TimeSpan.FromHours(Math.Clamp(left.TotalHours, 1, WorkFolder.PatientsKeptFor.TotalHours));
+        var remaining = lastTask + WorkFolder.PatientsKeptFor - DateTime.UtcNow;
+        return TimeSpan.FromHours(Math.Clamp(remaining.TotalHours, 1, WorkFolder.PatientsKeptFor.TotalHours));
     }
 }
