@@ -85,8 +85,8 @@ internal sealed class CsvScan
                 | Is(current, '"') & Is(previous, '\\')) == 0;
             lineEnds &= ~quoted;
             // So does text after a closing quote. Zeros follow the end of the file.
-            IsRegular &= (Is(
-                previous, '"') & ~quoted & ~(Is(current, '"') | delimiters | lineEnds | Is(current, 0))) == 0;
+            var afterClosingQuote = Is(previous, '"') & ~quoted;
+            IsRegular &= (afterClosingQuote & ~(Is(current, '"') | delimiters | lineEnds | Is(current, 0))) == 0;
             // Each mask marks the digit that reveals a format: 1.5 or 1e-3 (decimal), 12:30 (time), 007 or 1_000
             // (code).
             var exponents = Is(previous, '-') & (Is(secondPrevious, 'e') | Is(secondPrevious, 'E'))
@@ -95,10 +95,9 @@ internal sealed class CsvScan
             var times = Digits(current) & Is(previous, ':') & Digits(secondPrevious);
             var codes = Digits(current) & (Is(previous, '0') & ~Digits(secondPrevious) & ~Is(secondPrevious, '.')
                 | Is(previous, '_') & Digits(secondPrevious));
-            for (var pendingBits =
-                lineEnds | decimals | codes | times; pendingBits != 0; pendingBits &= pendingBits - 1)
+            for (var bits = lineEnds | decimals | codes | times; bits != 0; bits &= bits - 1)
             {
-                var bit = 1u << BitOperations.TrailingZeroCount(pendingBits);
+                var bit = 1u << BitOperations.TrailingZeroCount(bits);
                 var delimitersBefore = BitOperations.PopCount(delimiters & (bit - 1));
                 if ((lineEnds & bit) != 0)
                 {

@@ -52,8 +52,8 @@ internal static class DicomCodecs
     public static bool IsBaseline(ReadOnlySpan<byte> jpeg) => HeadersOf(jpeg) is { Process: not Lossless, Bits: <= 8 };
 
     /// <summary>Decodes lossy or lossless JPEG with 8 to 16 bits.</summary>
-    /// <param name="isYbr">Whether the file declares YCbCr colours. They are converted to RGB only if <see
-    /// cref="IsBaseline"/>.</param>
+    /// <param name="isYbr">Whether the file declares YCbCr colours. They are converted to RGB only if
+    /// <see cref="IsBaseline"/>.</param>
     public static StoredFrame Jpeg(ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
     {
         CheckEnd(jpeg.Span);

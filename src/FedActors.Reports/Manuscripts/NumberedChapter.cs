@@ -9,10 +9,10 @@ internal sealed record NumberedChapter(int Table, Chapter Chapter)
     public JobResult Result => Chapter.Result!;
 
     /// <summary>Such as "Table 2", or "Tables 1, 3 to 6 and 9".</summary>
-    /// <param name="chapters">In their order.</param>
-    public static string Name(IEnumerable<NumberedChapter> chapters)
+    /// <param name="jobs">In their order.</param>
+    public static string Name(IEnumerable<NumberedChapter> jobs)
     {
-        var numbers = chapters.Select(chapter => chapter.Table).ToList();
+        var numbers = jobs.Select(job => job.Table).ToList();
         var runs = numbers.Index().GroupBy(one => one.Item - one.Index, one => one.Item).SelectMany(NameRun);
         return $"{(numbers.Count == 1 ? "Table" : "Tables")} {ResultText.Enumerate(runs)}";
     }

@@ -104,8 +104,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         }
     }
 
-    /// <summary>Creates a command whose name, description and example come from <see
-    /// cref="OperatorPalette"/>.</summary>
+    /// <summary>Creates a command whose name, description and example come from
+    /// <see cref="OperatorPalette"/>.</summary>
     public static CommandWithExample Begin<TRequest>(params Symbol[] symbols)
     {
         var definition = OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest));
